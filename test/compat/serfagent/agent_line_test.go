@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 // host is where agents run one after the other, with the same name, ports and folder.
@@ -24,10 +25,8 @@ type host struct {
 }
 
 func newHost(t *testing.T, name string) *host {
-	command, err := serfCommand()
-	must(t, err)
 	free := func() string { return fmt.Sprint("127.0.0.1:", testkit.FreePort(t)) }
-	h := &host{&agent{t: t, name: name, command: command, address: free(), rpc: free()}, t.TempDir()}
+	h := &host{&agent{t: t, name: name, address: free(), rpc: free()}, t.TempDir()}
 	h.write("auth.json", `{"rpc_auth": "`+rpcKey+`"}`)
 	return h
 }
@@ -43,24 +42,20 @@ func (h *host) read(file string) string {
 
 // launch runs "serf agent" of Serf, or of our command through a link. The output goes to the file out.
 func (h *host) launch(ours bool, args ...string) {
-	t, command := h.t, h.command
+	t, command := h.t, program.Build(program.Serf)
 	if ours {
-		target, err := ourCommand()
-		must(t, err)
 		command = filepath.Join(t.TempDir(), "serf")
-		must(t, os.Symlink(target, command))
+		must(t, os.Symlink(program.Agent(), command))
 	}
 	out, err := os.Create(filepath.Join(h.dir, "out"))
 	must(t, err)
 	defer out.Close()
-	a := *h.agent
-	a.process = exec.Command(command, slices.Concat(
+	cmd := exec.Command(command, slices.Concat(
 		[]string{"agent", "-node", h.name, "-bind", h.address, "-rpc-addr", h.rpc, "-profile=local", "-config-file=auth.json"}, args)...)
-	a.process.Dir, a.process.Stdout, a.process.Stderr, a.ended = h.dir, out, out, make(chan struct{})
-	a.process.Env = append(os.Environ(), "MEMBERLIST_SOCKET=off")
-	must(t, a.process.Start())
-	go a.wait()
-	t.Cleanup(a.kill)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = h.dir, out, out
+	cmd.Env = append(os.Environ(), "MEMBERLIST_SOCKET=off")
+	a := *h.agent
+	a.run(cmd)
 	h.agent = &a
 }
 
@@ -79,7 +74,7 @@ func (h *host) awaitIn(file, text string) {
 func (h *host) status() int {
 	h.t.Helper()
 	receive(h.t, h.ended)
-	return h.process.ProcessState.ExitCode()
+	return h.process.Cmd.ProcessState.ExitCode()
 }
 
 func TestSameCommandLinesAreRefused(t *testing.T) {
@@ -151,7 +146,7 @@ func TestSameSignalsEndTheAgentInTheSameWay(t *testing.T) {
 				h := newHost(t, "a")
 				h.write("c.json", tc.settings)
 				h.start(ours, "-config-file=c.json", "-snapshot=s")
-				h.process.Process.Signal(tc.signal)
+				h.process.Signal(tc.signal)
 				status := h.status()
 				left := strings.Contains(h.read("s"), "leave\n")
 				if left && !ours {

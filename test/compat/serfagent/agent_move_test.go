@@ -62,7 +62,7 @@ func TestClusterMovesToOurAgentAndBack(t *testing.T) {
 		keys("-remove", key(round-1))
 		for _, h := range hosts {
 			event(h, fmt.Sprint("before-", h.name, round))
-			h.process.Process.Signal(syscall.SIGTERM)
+			h.process.Signal(syscall.SIGTERM)
 			h.status()
 			h.start(ours, line...)
 			whole(tags)

@@ -10,52 +10,20 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/serf/client"
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 // patience is how long a test waits for an expected result. Only a failing test waits that long.
 const patience = 90 * time.Second
 
-// serfCommand builds Serf's command, and ourCommand builds cmd/memberlist, once for all tests.
-var (
-	serfCommand = sync.OnceValues(func() (string, error) { return build("github.com/hashicorp/serf/cmd/serf") })
-	ourCommand  = sync.OnceValues(func() (string, error) { return build("github.com/swimguard/memberlist/cmd/memberlist") })
-)
-
-func build(pkg string) (string, error) {
-	path := filepath.Join(binaries, filepath.Base(pkg))
-	if runtime.GOOS == "windows" {
-		path += ".exe"
-	}
-	out, err := exec.Command("go", "build", "-o", path, pkg).CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%w: %s", err, out)
-	}
-	return path, nil
-}
-
-// binaries is the folder for the two commands.
-var binaries string
-
-func TestMain(m *testing.M) {
-	os.Exit(func() int {
-		var err error
-		binaries, err = os.MkdirTemp("", "serfagent")
-		if err != nil {
-			panic(err)
-		}
-		defer os.RemoveAll(binaries)
-		return m.Run()
-	}())
-}
+func TestMain(m *testing.M) { program.Main(m) }
 
 // agent is a process: Serf's agent, or the agent of cmd/memberlist.
 type agent struct {
@@ -64,8 +32,7 @@ type agent struct {
 	name    string
 	address string // where it gossips
 	rpc     string
-	command string
-	process *exec.Cmd
+	process *program.Process
 	ended   chan struct{} // closed when the process has ended
 }
 
@@ -81,10 +48,8 @@ func startAgent(t *testing.T, name string, tags map[string]string) *agent {
 // startEither starts our agent or Serf's. Both get the same configuration file, with these further settings.
 func startEither(t *testing.T, ours bool, name string, settings map[string]any) *agent {
 	t.Helper()
-	command, err := serfCommand()
-	must(t, err)
 	a := &agent{
-		t: t, name: name, command: command, ended: make(chan struct{}),
+		t: t, name: name,
 		address: net.JoinHostPort("127.0.0.1", strconv.Itoa(testkit.FreePort(t))),
 		rpc:     net.JoinHostPort("127.0.0.1", strconv.Itoa(testkit.FreePort(t))),
 	}
@@ -93,22 +58,16 @@ func startEither(t *testing.T, ours bool, name string, settings map[string]any) 
 	data, _ := json.Marshal(config)
 	file := filepath.Join(t.TempDir(), "config.json")
 	must(t, os.WriteFile(file, data, 0o600))
-	a.process = exec.Command(command, "agent", "-config-file", file)
+	cmd := exec.Command(program.Build(program.Serf), "agent", "-config-file", file)
 	if ours {
-		command, err := ourCommand()
-		must(t, err)
-		a.process = exec.Command(command, "agent", "-config", file, "-socket", "off")
+		cmd = exec.Command(program.Agent(), "agent", "-config", file, "-socket", "off")
 	}
-	a.process.Stdout, a.process.Stderr = t.Output(), t.Output()
-	if err := a.process.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go a.wait()
-	t.Cleanup(a.kill)
+	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
+	a.run(cmd)
 	a.await("its RPC port", func() (any, bool) {
 		select {
 		case <-a.ended:
-			t.Fatalf("agent %s has ended at once: %v", name, a.process.ProcessState)
+			t.Fatalf("agent %s has ended at once: %v", name, cmd.ProcessState)
 		default:
 		}
 		c, err := client.ClientFromConfig(&client.Config{Addr: a.rpc, AuthKey: rpcKey})
@@ -122,16 +81,14 @@ func startEither(t *testing.T, ours bool, name string, settings map[string]any) 
 	return a
 }
 
-// wait runs until the process ends. kill waits for this goroutine.
-func (a *agent) wait() {
-	a.process.Wait()
-	close(a.ended)
-}
-
-// kill ends the process at once, so that it cannot leave.
-func (a *agent) kill() {
-	a.process.Process.Kill()
-	<-a.ended
+// run starts the agent's process.
+func (a *agent) run(cmd *exec.Cmd) {
+	a.process = program.Start(a.t, cmd)
+	a.ended = make(chan struct{})
+	go func() {
+		a.process.Wait()
+		close(a.ended)
+	}()
 }
 
 // serf runs a subcommand of serf against the agent.
@@ -147,7 +104,7 @@ func (a *agent) serf(verb string, args ...string) []byte {
 func (a *agent) serfProcess(verb string, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	a.t.Cleanup(cancel)
-	return exec.CommandContext(ctx, a.command, slices.Concat([]string{verb, "-rpc-addr=" + a.rpc, "-rpc-auth=" + rpcKey}, args)...)
+	return exec.CommandContext(ctx, program.Build(program.Serf), slices.Concat([]string{verb, "-rpc-addr=" + a.rpc, "-rpc-auth=" + rpcKey}, args)...)
 }
 
 // shown is what `serf members` shows of a member.

@@ -38,7 +38,7 @@ func TestPlainNodeAmongAgents(t *testing.T) {
 	b.serf("event", "deploy", "version 7")
 	p.awaitMessage("deploy", "version 7")
 
-	b.kill()
+	b.process.Kill()
 	p.await(memberlist.NodeLeave, "b", inState(memberlist.StateDead))
 	shownA.Tags, shownB.Status = map[string]string{"role": "api"}, "failed"
 	a.awaitShown(shownA, shownB, p.shown("alive"))

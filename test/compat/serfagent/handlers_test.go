@@ -41,7 +41,7 @@ func TestScriptSeesTheSameUnderOurAgent(t *testing.T) {
 			func() { a.serf("event", "-coalesce=false", "deploy", "v1\nv2") },
 			func() { answer = a.serf("query", "-format=json", "-timeout=3s", "load", "15m\n") },
 			func() { a.serf("join", b.address) },
-			b.kill,
+			b.process.Kill,
 			func() { a.serf("force-leave", name) },
 			func() { a.serf("force-leave", "-prune", name) },
 			func() { a.serf("tags", "-set", "role=web", "-delete", "my-tä.g") }, // last, because Serf repeats an update with later events

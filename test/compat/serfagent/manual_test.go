@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 // These tests run the examples of Serf's manual on the link. The scripts are ours. The command lines are the manual's,
@@ -23,7 +24,7 @@ import (
 type machine struct {
 	caller
 	folder, address string
-	agent           *exec.Cmd
+	agent           *program.Process
 }
 
 // startMachine writes the scripts, and runs "serf agent" with these further arguments.
@@ -39,11 +40,10 @@ func startMachine(t *testing.T, name string, scripts map[string]string, args ...
 		write.Stdin = strings.NewReader("#!/bin/sh\n" + text + "\n")
 		must(t, write.Run())
 	}
-	h.agent = h.process(append([]string{"agent", "-node=" + name, "-bind=" + h.address, "-rpc-addr=" + h.rpc}, args...)...)
-	h.agent.Env = append(h.agent.Env, "XDG_RUNTIME_DIR="+h.folder)
-	h.agent.Dir, h.agent.Stdout, h.agent.Stderr, h.agent.WaitDelay = h.folder, t.Output(), t.Output(), patience
-	must(t, h.agent.Start())
-	t.Cleanup(func() { h.agent.Process.Kill(); h.agent.Wait() })
+	cmd := h.process(append([]string{"agent", "-node=" + name, "-bind=" + h.address, "-rpc-addr=" + h.rpc}, args...)...)
+	cmd.Env = append(cmd.Env, "XDG_RUNTIME_DIR="+h.folder)
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = h.folder, t.Output(), t.Output(), patience
+	h.agent = program.Start(t, cmd)
 	h.awaitOutput("members -name "+name, name+"  "+h.address+"  alive")
 	return h
 }
@@ -83,9 +83,9 @@ while read -r name rest; do grep -v "^server $name " balancer.cfg >new.cfg; mv n
 	leaves.expect("join "+lb.address, joinedOne)
 	crashes.expect("join "+lb.address, joinedOne)
 	lb.awaitLines("balancer.cfg", "server web1 127.0.0.1", "server web2 127.0.0.1")
-	must(t, leaves.agent.Process.Signal(os.Interrupt))
+	leaves.agent.Signal(os.Interrupt)
 	lb.awaitLines("balancer.cfg", "server web2 127.0.0.1")
-	must(t, crashes.agent.Process.Kill())
+	crashes.agent.Signal(os.Kill)
 	lb.awaitLines("balancer.cfg", "")
 	lb.expect("members -status=failed -name=web2", "web2  "+crashes.address+"  failed  role=web\n")
 }

@@ -61,14 +61,14 @@ func TestSerfsCommandPrintsTheSameWithOurAgent(t *testing.T) {
 			return err, c != nil
 		})
 		run("rtt b", "rtt nobody")
-		b.kill()
+		b.process.Kill()
 		self := shown{"a", a.address, "alive", map[string]string{"zone": "eu"}}
 		a.awaitShown(self, shown{"b", b.address, "failed", nil})
 		run("force-leave b", "members", "force-leave -prune b")
 		a.awaitShown(self)
 		run("leave")
 		receive(t, a.ended)
-		return append(notes, a.process.ProcessState.String())
+		return append(notes, a.process.Cmd.ProcessState.String())
 	})
 }
 

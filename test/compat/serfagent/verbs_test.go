@@ -13,19 +13,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
-// verbsLink is a link with the name serf to our command, in a folder of its own.
+// verbsLink is a link with the name serf to our command, beside it.
 var verbsLink = sync.OnceValues(func() (string, error) {
-	command, err := ourCommand()
-	if err != nil {
-		return "", err
-	}
-	folder, err := os.MkdirTemp(binaries, "verbs")
-	if err != nil {
-		return "", err
-	}
-	link := filepath.Join(folder, "serf"+filepath.Ext(command))
+	command := program.Agent()
+	link := filepath.Join(filepath.Dir(command), "serf"+filepath.Ext(command))
 	return link, os.Link(command, link)
 })
 
@@ -38,11 +33,9 @@ type caller struct {
 
 // bothCallers returns Serf's command and our link.
 func bothCallers(t *testing.T, rpc string) (theirs, ours caller) {
-	command, err := serfCommand()
-	must(t, err)
 	link, err := verbsLink()
 	must(t, err)
-	return caller{t, command, rpc, rpcKey}, caller{t, link, rpc, rpcKey}
+	return caller{t, program.Build(program.Serf), rpc, rpcKey}, caller{t, link, rpc, rpcKey}
 }
 
 func (c caller) process(words ...string) *exec.Cmd {
@@ -85,8 +78,7 @@ func (c caller) watch(words ...string) (until func(text string)) {
 	p := c.process(words...)
 	out, err := p.StdoutPipe()
 	must(c.t, err)
-	must(c.t, p.Start())
-	c.t.Cleanup(func() { p.Process.Kill(); p.Wait() })
+	program.Start(c.t, p)
 	lines := bufio.NewScanner(out)
 	return func(text string) {
 		c.t.Helper()

@@ -5,5 +5,6 @@
 //	go test -v .              in memory and in virtual time; prints the table
 //	go test -v . -loopback    the same table from real sockets, without checks (minutes)
 //
-// The program imports the original. The test compiles it a second time with the import paths changed.
+// The program imports the original. The test compiles it a second time with the import paths changed. The flag -modfile
+// cannot do that, because both programs run on the network of memberlisttest, which needs this library.
 package timing

@@ -5,16 +5,14 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/test/internal/program"
 	"github.com/swimguard/memberlist/view"
 )
 
@@ -30,8 +28,7 @@ type cluster struct {
 	*testing.T
 	command   []string
 	ips       []string // also the names
-	processes [replicas]*exec.Cmd
-	log       *os.File
+	processes [replicas]*program.Process
 	drained   atomic.Int32 // the replica that gets no requests from outside
 	client    http.Client
 }
@@ -43,10 +40,7 @@ type request struct {
 }
 
 func startCluster(t *testing.T, command ...string) *cluster {
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	must(t, err)
-	t.Cleanup(func() { log.Close() })
-	c, subnet := &cluster{T: t, command: command, log: log}, lastSubnet.Add(1)
+	c, subnet := &cluster{T: t, command: command}, lastSubnet.Add(1)
 	c.client = http.Client{Timeout: time.Second, Transport: new(http.Transport)}
 	for i := range replicas {
 		c.ips = append(c.ips, fmt.Sprintf("127.%d.%d.%d", 1+subnet/256, subnet%256, 1+i))
@@ -60,14 +54,9 @@ func startCluster(t *testing.T, command ...string) *cluster {
 }
 
 func (c *cluster) start(i int) {
-	cmd := exec.CommandContext(c.Context(), c.command[0], append([]string{"-name", c.ips[i], "-ip", c.ips[i], "-join", strings.Join(c.ips, ",")}, c.command[1:]...)...)
-	cmd.Stderr, cmd.SysProcAttr = c.log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(c.T, cmd.Start())
-	c.Cleanup(func() { cmd.Wait() })
-	c.processes[i] = cmd
+	args := append([]string{"-name", c.ips[i], "-ip", c.ips[i], "-join", strings.Join(c.ips, ",")}, c.command[1:]...)
+	c.processes[i] = program.Start(c.T, exec.Command(c.command[0], args...))
 }
-
-func (c *cluster) signal(i int, s syscall.Signal) { must(c.T, c.processes[i].Process.Signal(s)) }
 
 // keyOfFirst returns a key that replica 0 owns.
 func (c *cluster) keyOfFirst() string {

@@ -3,16 +3,18 @@ package sharding
 import (
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/program"
 )
+
+func TestMain(m *testing.M) { program.Main(m) }
 
 // TestServiceTable prints a table of docs/measurements.md, and fails if a run of this library misses its goal.
 func TestServiceTable(t *testing.T) {
@@ -24,11 +26,8 @@ func TestServiceTable(t *testing.T) {
 	}
 	execute(t, "ip", "link", "set", "lo", "up")
 	execute(t, "nft", "add table ip faults; add chain ip faults in { type filter hook input priority 0; }")
-	dir := t.TempDir()
-	ours, theirs, overlay := filepath.Join(dir, "ours"), filepath.Join(dir, "theirs"), filepath.Join(dir, "overlay.json")
-	must(t, os.WriteFile(overlay, []byte(`{"Replace": {"testdata/original/cache.go": "../../../examples/cache/cache.go"}}`), 0o600))
-	execute(t, "go", "build", "-o", ours, "github.com/swimguard/memberlist/examples/cache")
-	execute(t, "go", "build", "-o", theirs, "-overlay", overlay, "./testdata/original")
+	ours := program.Build("github.com/swimguard/memberlist/examples/cache")
+	theirs := program.Build("./testdata/original", "-overlay=testdata/original/overlay.json") // adds the example's cache.go
 
 	rows := []struct {
 		name, format string
@@ -49,7 +48,7 @@ func TestServiceTable(t *testing.T) {
 		for i, row := range rows {
 			for j, command := range [][]string{append([]string{ours}, row.flags...), {theirs}} {
 				all.Go(func() {
-					t.Run(filepath.Base(command[0]), func(t *testing.T) {
+					t.Run([]string{"ours", "theirs"}[j], func(t *testing.T) {
 						results[i][j] = append(results[i][j], row.measure(startCluster(t, command...)))
 					})
 				})
@@ -74,9 +73,9 @@ func TestServiceTable(t *testing.T) {
 	}
 }
 
-func execute(t *testing.T, program string, args ...string) {
-	if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s %q: %v\n%s", program, args, err, out)
+func execute(t *testing.T, name string, args ...string) {
+	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s %q: %v\n%s", name, args, err, out)
 	}
 }
 
@@ -85,7 +84,7 @@ func rollingRestart(c *cluster) (failed float64) {
 		for i := range replicas {
 			c.drained.Store(int32(i))
 			time.Sleep(100 * time.Millisecond)
-			c.signal(i, syscall.SIGTERM)
+			c.processes[i].Signal(syscall.SIGTERM)
 			must(c.T, c.processes[i].Wait())
 			time.Sleep(500 * time.Millisecond) // as a container does, the next process takes a moment to start
 			c.start(i)
@@ -99,8 +98,8 @@ func rollingRestart(c *cluster) (failed float64) {
 	return failed
 }
 
-func kill(c *cluster)   { c.signal(0, syscall.SIGKILL) }
-func freeze(c *cluster) { c.signal(0, syscall.SIGSTOP) }
+func kill(c *cluster)   { c.processes[0].Signal(syscall.SIGKILL) }
+func freeze(c *cluster) { c.processes[0].Signal(syscall.SIGSTOP) }
 
 func silence(c *cluster) {
 	freeze(c) // the original's TCP connections do not come from its own address
@@ -139,10 +138,12 @@ func pause(c *cluster) float64 {
 	back := observe(c, func(c *cluster) {
 		freeze(c)
 		time.Sleep(length)
-		c.signal(0, syscall.SIGCONT)
+		c.processes[0].Signal(syscall.SIGCONT)
 	}, func(owner string) bool { return owner == c.ips[0] })
-	if log, _ := os.ReadFile(c.log.Name()); declaredDead.Match(log) {
-		c.Errorf("a pause has caused a leave event:\n%s", log)
+	for _, p := range c.processes {
+		if log := p.Log(); declaredDead.MatchString(log) {
+			c.Errorf("a pause has caused a leave event:\n%s", log)
+		}
 	}
 	return max(0, back-length.Seconds())
 }

@@ -6,18 +6,16 @@ import (
 	"log"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 const (
@@ -54,48 +52,33 @@ type event struct {
 
 func say(kind string, text any) { fmt.Printf("%s %d %v\n", kind, now(), text) }
 
-// process writes to a file, so it never waits for the test.
 type process struct {
-	t      *testing.T
-	cmd    *exec.Cmd
-	output string
+	*program.Process
+	t *testing.T
 }
 
-// start runs a program until kill or the end of the test.
+// start runs a program until Kill or the end of the test.
 func start(t *testing.T, args ...string) *process {
-	out, err := os.Create(filepath.Join(t.TempDir(), "output"))
-	must(t, err)
-	defer out.Close()
-	p := &process{t, exec.Command(args[0], args[1:]...), out.Name()}
-	p.cmd.Stdout, p.cmd.Stderr = out, out
-	p.cmd.Env = []string{}                                               // no GOGC, no proxy, no setting of etcd
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // a test that times out runs no Cleanup
-	must(t, p.cmd.Start())
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env = []string{} // no GOGC, no proxy, no setting of etcd
+	p := program.Start(t, cmd)
 	t.Cleanup(func() {
-		if t.Failed() && p.cmd.ProcessState == nil {
-			text := read(t, p.output)
+		if t.Failed() && cmd.ProcessState == nil {
+			text := p.Output() + p.Log()
 			t.Logf("%v said:\n%s", args[1:], text[max(0, len(text)-1500):])
 		}
-		p.kill()
 	})
-	return p
-}
-
-func (p *process) signal(s syscall.Signal) { must(p.t, p.cmd.Process.Signal(s)) }
-
-func (p *process) kill() {
-	p.cmd.Process.Kill()
-	p.cmd.Wait()
+	return &process{p, t}
 }
 
 func (p *process) restart() {
-	p.kill()
-	*p = *start(p.t, p.cmd.Args...)
+	p.Kill()
+	*p = *start(p.t, p.Cmd.Args...)
 }
 
 func (p *process) events(kind string) (all []event) {
-	for line := range strings.Lines(read(p.t, p.output)) {
-		if rest, ok := strings.CutPrefix(line, kind+" "); ok && strings.HasSuffix(line, "\n") {
+	for line := range strings.Lines(p.Output()) {
+		if rest, ok := strings.CutPrefix(line, kind+" "); ok {
 			stamp, text, _ := strings.Cut(strings.TrimSpace(rest), " ")
 			at, err := strconv.ParseInt(stamp, 10, 64)
 			must(p.t, err)
@@ -131,18 +114,6 @@ func leaderAfter(t *testing.T, among []*process, since time.Duration) (leader *p
 	return leader, began
 }
 
-var ownMemory = regexp.MustCompile(`RssAnon:\s*(\d+) kB`)
-
-// megabytes returns the memory that the process shares with no other. It fails if the process has ended.
-func (p *process) megabytes() float64 {
-	found := ownMemory.FindStringSubmatch(read(p.t, fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid)))
-	if found == nil {
-		p.t.Fatalf("%v has ended", p.cmd.Args)
-	}
-	kibibytes, _ := strconv.Atoi(found[1])
-	return float64(kibibytes) * 1024 / 1e6
-}
-
 // isolate gives the test's goroutine, and the processes that it starts, a network of their own.
 func isolate(t *testing.T) {
 	runtime.LockOSThread() // and never unlocked: the thread ends with the test
@@ -154,8 +125,10 @@ func isolate(t *testing.T) {
 
 // traffic returns what has passed the loopback interface since isolate, with headers.
 func traffic(t *testing.T) (bytes, packets float64) {
-	_, counters, _ := strings.Cut(read(t, "/proc/thread-self/net/dev"), " lo:")
-	_, err := fmt.Sscan(counters, &bytes, &packets)
+	devices, err := os.ReadFile("/proc/thread-self/net/dev")
+	must(t, err)
+	_, counters, _ := strings.Cut(string(devices), " lo:")
+	_, err = fmt.Sscan(counters, &bytes, &packets)
 	must(t, err)
 	return bytes, packets
 }
@@ -164,12 +137,6 @@ func traffic(t *testing.T) (bytes, packets float64) {
 func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	testkit.Await(t, what, 100*time.Millisecond, 90*time.Second, func() (any, bool) { return nil, done() })
-}
-
-func read(t *testing.T, path string) string {
-	b, err := os.ReadFile(path)
-	must(t, err)
-	return string(b)
 }
 
 func must(t *testing.T, err error) {

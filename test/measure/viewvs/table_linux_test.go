@@ -39,7 +39,7 @@ var faults = [...]fault{
 func (f fault) hit(victims []*process) (at time.Duration) {
 	at = now()
 	for _, p := range victims {
-		p.signal(f.signal)
+		p.Signal(f.signal)
 	}
 	return at
 }
@@ -123,7 +123,7 @@ func idleCost(t *testing.T, counted []*process) cost {
 
 func megabytes(of []*process) (sum float64) {
 	for _, p := range of {
-		sum += p.megabytes()
+		sum += p.Megabytes()
 	}
 	return sum
 }

@@ -26,11 +26,11 @@ func ownsAfterStop(t *testing.T, d time.Duration) string {
 		seeds = append(seeds, members[i].await("address"))
 	}
 	leader, _ := awaitWhole(t, members)
-	leader.signal(syscall.SIGUSR1)
+	leader.Signal(syscall.SIGUSR1)
 	leader.await("stops")
 	time.Sleep(d)
 	leaderAfter(t, members, leader.last("stops").at)
-	leader.signal(syscall.SIGCONT)
+	leader.Signal(syscall.SIGCONT)
 	return leader.await("owns")
 }
 
@@ -75,8 +75,8 @@ func timeView(t *testing.T, f fault) (untilView, untilLead series) {
 	members := startView(t)
 	for len(untilLead) < *runs {
 		if leader, coordinator := awaitWhole(t, members); leader == coordinator && !f.withRaftLeader {
-			leader.signal(syscall.SIGTERM) // the roles go to other members, which need not be the same one
-			leader.cmd.Wait()
+			leader.Signal(syscall.SIGTERM) // the roles go to other members, which need not be the same one
+			leader.Wait()
 			leader.restart()
 			continue
 		}
@@ -102,7 +102,7 @@ func timeView(t *testing.T, f fault) (untilView, untilLead series) {
 		}
 		untilView, untilLead = append(untilView, (known-at).Seconds()), append(untilLead, (began-at).Seconds())
 		for _, p := range victims {
-			p.kill() // a stopped process would hold up the other's Join
+			p.Kill() // a stopped process would hold up the other's Join
 		}
 		for _, p := range victims {
 			p.restart()

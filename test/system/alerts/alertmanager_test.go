@@ -13,26 +13,26 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
+func TestMain(m *testing.M) { program.Main(m) }
+
 func TestFailedMemberFiresAndIsResolved(t *testing.T) {
-	program, err := exec.LookPath("prometheus-alertmanager") // its name in Debian
+	manager, err := exec.LookPath("prometheus-alertmanager") // its name in Debian
 	if err != nil {
-		program, err = exec.LookPath("alertmanager")
+		manager, err = exec.LookPath("alertmanager")
 		if err != nil {
 			t.Skip(err)
 		}
 	}
 	address := func() string { return fmt.Sprint("127.0.0.1:", testkit.FreePort(t)) }
 	dir, web, seed, page := t.TempDir(), address(), address(), address()
-	config, binary := filepath.Join(dir, "alertmanager.yml"), filepath.Join(dir, "memberlist.exe")
-	if out, err := exec.Command("go", "build", "-C", "../../..", "-o", binary, "./cmd/memberlist").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	config := filepath.Join(dir, "alertmanager.yml")
 	must(t, os.WriteFile(config, []byte("{global: {resolve_timeout: 2s}, route: {receiver: nobody}, receivers: [{name: nobody}]}"), 0o600))
-	start(t, program, "--config.file="+config, "--storage.path="+dir, "--web.listen-address="+web, "--cluster.listen-address=", "--log.level=warn")
-	agent := func(flags string) *os.Process {
-		return start(t, binary, strings.Fields("agent -label prod -socket off "+flags)...)
+	start(t, manager, "--config.file="+config, "--storage.path="+dir, "--web.listen-address="+web, "--cluster.listen-address=", "--log.level=warn")
+	agent := func(flags string) *program.Process {
+		return start(t, program.Agent(), strings.Fields("agent -label prod -socket off "+flags)...)
 	}
 	api := "http://" + web + "/api/v2/alerts"
 	awaitOK(t, api)
@@ -42,7 +42,7 @@ func TestFailedMemberFiresAndIsResolved(t *testing.T) {
 	awaitOK(t, "http://"+page+"/readyz")
 
 	const failed = "map[alertname:MemberlistMemberFailed cluster:prod member:b severity:warning]"
-	must(t, b.Kill())
+	b.Kill()
 	awaitFiring(t, api, failed)
 
 	// A later alert without an end of its own shows when resolve_timeout has passed.
@@ -66,12 +66,10 @@ func must(t *testing.T, err error) {
 }
 
 // start runs a program until the end of the test.
-func start(t *testing.T, program string, args ...string) *os.Process {
-	cmd := exec.CommandContext(t.Context(), program, args...)
+func start(t *testing.T, path string, args ...string) *program.Process {
+	cmd := exec.Command(path, args...)
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
-	must(t, cmd.Start())
-	t.Cleanup(func() { cmd.Wait() })
-	return cmd.Process
+	return program.Start(t, cmd)
 }
 
 // await calls check with the answers to a GET until it is content. It waits for less time than an alert lasts

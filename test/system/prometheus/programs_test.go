@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 const (
@@ -23,20 +24,15 @@ const (
 	dashboard = "../../../deploy/grafana-dashboard.json"
 )
 
-func command(t *testing.T, program string, args ...string) *exec.Cmd {
-	if _, err := exec.LookPath(program); err != nil {
+func TestMain(m *testing.M) { program.Main(m) }
+
+func command(t *testing.T, name string, args ...string) *exec.Cmd {
+	if _, err := exec.LookPath(name); err != nil {
 		t.Skip(err)
 	}
-	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	return cmd
-}
-
-// start runs a program until the end of the test.
-func start(t *testing.T, cmd *exec.Cmd) *os.Process {
-	must(t, cmd.Start())
-	t.Cleanup(func() { cmd.Wait() })
-	return cmd.Process
 }
 
 func TestAlertRules(t *testing.T) {
@@ -48,14 +44,13 @@ func TestAlertRules(t *testing.T) {
 func TestEveryQueryOfTheDashboardReturnsData(t *testing.T) {
 	t.Parallel()
 	address := func() string { return fmt.Sprint("127.0.0.1:", testkit.FreePort(t)) }
-	seed, binary := address(), filepath.Join(t.TempDir(), "memberlist.exe")
-	must(t, command(t, "go", "build", "-C", "../../..", "-o", binary, "./cmd/memberlist").Run())
+	seed := address()
 	var targets []string
-	var agents []*os.Process
+	var agents []*program.Process
 	for i, bind := range []string{seed, address(), address(), address()} {
 		targets = append(targets, address())
 		flags := fmt.Sprintf("agent -name n%d -tag rack=r%d -bind %s -join %s -http %s -map always -socket off", i, i/2, bind, seed, targets[i])
-		agents = append(agents, start(t, command(t, binary, strings.Fields(flags)...)))
+		agents = append(agents, program.Start(t, command(t, program.Agent(), strings.Fields(flags)...)))
 	}
 	web := startPrometheus(t, targets)
 
@@ -79,7 +74,7 @@ func startPrometheus(t *testing.T, targets []string) string {
 global: {scrape_interval: 1s, evaluation_interval: 1s}
 rule_files: [%q]
 scrape_configs: [{job_name: prod, static_configs: [{targets: ["%s"]}]}]`, rulesPath, strings.Join(targets, `", "`)), 0o600))
-	start(t, server)
+	program.Start(t, server)
 	return web
 }
 

@@ -9,13 +9,13 @@ import (
 	"flag"
 	"fmt"
 	"log"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 func main() {
@@ -49,17 +49,11 @@ func run(rounds int, pattern string) error {
 	if len(chosen) == 0 {
 		return fmt.Errorf("no benchmark matches %q", pattern)
 	}
-	scratch, err := os.MkdirTemp("", "bench-vs")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(scratch)
+	defer program.Clean()
 	both := []*library{{tags: "hashicorpmetrics"}, {tags: "incumbent,hashicorpmetrics"}}
 	for _, l := range both {
-		l.program, l.figures = filepath.Join(scratch, l.tags), map[[2]string][]float64{}
-		if out, err := exec.Command("go", "test", "-c", "-tags", l.tags, "-o", l.program, ".").CombinedOutput(); err != nil {
-			return fmt.Errorf("building with the tags %s: %w\n%s", l.tags, err, out)
-		}
+		l.program = program.BuildTest("github.com/swimguard/memberlist/test/measure/bench", "-tags", l.tags)
+		l.figures = map[[2]string][]float64{}
 	}
 	for round := range rounds {
 		log.Printf("round %d of %d", round+1, rounds)
