@@ -21,7 +21,7 @@ var toOriginal = strings.NewReplacer(
 )
 
 // TestProgramsOfTheOriginalCompile builds and runs the programs in internal/test/apicheck,
-// which use every identifier of hashicorp's memberlist and serf. It gives them hashicorp's
+// which check what programs of hashicorp's memberlist and serf rely on. It gives them hashicorp's
 // import paths, and the replace directives that a user writes. It covers the module in the
 // folder serf too, because that module works only together with this module.
 func TestProgramsOfTheOriginalCompile(t *testing.T) {

@@ -9,7 +9,7 @@ LIST = $(GO) list ./... | grep -vE "/test/($$(echo $(APART) | tr ' ' '|'))(/|$$)
 
 test: older
 	$(GO) vet $$($(LIST))
-	$(GO) test -count=1 -timeout 30m $(TESTFLAGS) $$($(LIST) | grep -v '/promises$$')
+	$(GO) test -count=1 -timeout 30m $(TESTFLAGS) $$($(LIST) | grep -vE '/(promises|compat/api)$$')
 
 # Mixed clusters with versions that many programs still require. A file in compat/older takes the place of go.mod.
 # v0.3.1 picks its relays at random and can miss the only one, so the checks that count on its relays are left out.
@@ -25,8 +25,12 @@ full:
 	$(GO) test -count=1 -timeout 24h -v $(TESTFLAGS) ./compat -full
 
 # Checks that all that the commits in promises/releases.txt have offered still works.
-promises:
+promises: api
 	CGO_ENABLED=0 $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./promises
+
+# Compares the API with that of the originals, and with the lists of reviewed additions.
+api:
+	CGO_ENABLED=0 $(GO) test -count=1 $(TESTFLAGS) ./compat/api
 
 # One part of the promises: the newest release's own tests on today's code. PKGS='. ring view' chooses folders.
 # RUN=regexp chooses tests, including the long ones.
@@ -42,4 +46,4 @@ RUNS ?= 5
 crash:
 	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./measure/crash -runs $(RUNS)
 
-.PHONY: test older full promises released previous crash
+.PHONY: test older api full promises released previous crash

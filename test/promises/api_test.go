@@ -1,16 +1,17 @@
 package promises
 
 import (
+	"go/types"
 	"slices"
 	"strings"
 	"testing"
 
-	"golang.org/x/exp/apidiff"
+	"github.com/swimguard/memberlist/test/internal/api"
 )
 
 func TestExportedNamesStay(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release *tree) {
-		for _, message := range apiBreaks(t, release, today) {
+		for _, message := range api.Breaks(release.api(t), today.api(t)) {
 			t.Error(message)
 		}
 	})
@@ -26,24 +27,28 @@ func TestEachReleasedModuleIsCompared(t *testing.T) {
 	}
 }
 
-// apiBreaks returns the changes between two trees that can break a program.
-func apiBreaks(t *testing.T, before, after *tree) (breaks []string) {
-	old := flatten(before.packages(t))
-	if old.Scope().Len() == 0 {
-		t.Fatalf("found no exported name in %s", before.name)
-	}
-	for _, s := range before.packages(t) {
-		stays := func(now *source) bool { return now.pkg.Path() == s.pkg.Path() && isPublic(now.pkg) }
-		if isPublic(s.pkg) && !slices.ContainsFunc(after.packages(t), stays) {
-			breaks = append(breaks, "package "+shortPath(s.pkg)+": removed")
+// isPublic reports whether other modules can import the package.
+func isPublic(pkg *types.Package) bool {
+	return pkg.Name() != "main" && !slices.Contains(strings.Split(pkg.Path(), "/"), "internal")
+}
+
+// shortPath is the path of a package of the project, from "memberlist" on.
+func shortPath(pkg *types.Package) string {
+	return "memberlist" + strings.TrimPrefix(pkg.Path(), project)
+}
+
+// api returns the public packages of the tree.
+func (tr *tree) api(t *testing.T) api.API {
+	public := api.API{}
+	for _, s := range tr.packages(t) {
+		if isPublic(s.pkg) {
+			public[shortPath(s.pkg)] = s.pkg
 		}
 	}
-	for _, change := range apidiff.Changes(old, flatten(after.packages(t))).Changes {
-		if !change.Compatible {
-			breaks = append(breaks, strings.NewReplacer(project+".", "", exported, "").Replace(change.Message))
-		}
+	if len(public) == 0 {
+		t.Fatalf("found no public package in %s", tr.name)
 	}
-	return breaks
+	return public
 }
 
 func TestAliasIsNoBreakAndHidesNone(t *testing.T) {
@@ -82,7 +87,7 @@ func TestAliasIsNoBreakAndHidesNone(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			after := sample(t, c.root, c.table, c.dropin)
 			for _, before := range befores {
-				got := strings.Join(apiBreaks(t, before, after), "\n")
+				got := strings.Join(api.Breaks(before.api(t), after.api(t)), "\n")
 				if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 					t.Errorf("the breaks are %q, want %q", got, c.want)
 				}

@@ -1,11 +1,10 @@
-package promises
+package api
 
 import (
 	"fmt"
 	"go/token"
 	"go/types"
-	"slices"
-	"strings"
+	"regexp"
 )
 
 // apidiff compares one package with one package. It knows a type of any other package only by path and name.
@@ -14,34 +13,33 @@ import (
 type flattener struct {
 	flat   *types.Package
 	copies map[string]*types.Named
+	names  map[string]string // of the packages of the API, by import path
 }
 
 // exported begins each public name in the flat package, because apidiff looks only at names with a capital.
 const exported = "Exported·"
 
-// isPublic reports whether other modules can import the package.
-func isPublic(pkg *types.Package) bool {
-	return pkg.Name() != "main" && !slices.Contains(strings.Split(pkg.Path(), "/"), "internal")
-}
+// flatPath is the import path of the flat package.
+const flatPath = "flat"
 
-// shortPath is the path of a package of the project, from "memberlist" on.
-func shortPath(pkg *types.Package) string {
-	return "memberlist" + strings.TrimPrefix(pkg.Path(), project)
-}
+// ownPath matches the packages whose types are copied. All others are foreign.
+var ownPath = regexp.MustCompile(`^github\.com/(swimguard/memberlist|hashicorp/(memberlist|serf))(/|$)`)
 
-func flatName(o types.Object) string {
-	name := shortPath(o.Pkg()) + "." + o.Name()
-	if o.Exported() && isPublic(o.Pkg()) {
-		return exported + name
+func (f flattener) name(o types.Object) string {
+	if name, public := f.names[o.Pkg().Path()]; public && o.Exported() {
+		return exported + name + "." + o.Name()
 	}
-	return name
+	return o.Pkg().Path() + "." + o.Name()
 }
 
-func flatten(all []*source) *types.Package {
-	f := flattener{types.NewPackage(project, "flat"), map[string]*types.Named{}}
-	for _, s := range all {
-		for _, name := range s.pkg.Scope().Names() {
-			if o := s.pkg.Scope().Lookup(name); o.Exported() && isPublic(s.pkg) {
+func flatten(all API) *types.Package {
+	f := flattener{types.NewPackage(flatPath, "flat"), map[string]*types.Named{}, map[string]string{}}
+	for name, pkg := range all {
+		f.names[pkg.Path()] = name
+	}
+	for _, pkg := range all {
+		for _, name := range pkg.Scope().Names() {
+			if o := pkg.Scope().Lookup(name); o.Exported() {
 				f.flat.Scope().Insert(f.object(o))
 			}
 		}
@@ -50,7 +48,7 @@ func flatten(all []*source) *types.Package {
 }
 
 func (f flattener) object(o types.Object) types.Object {
-	name, t := flatName(o), f.copy(o.Type())
+	name, t := f.name(o), f.copy(o.Type())
 	switch o := o.(type) {
 	case *types.Const:
 		return types.NewConst(token.NoPos, f.flat, name, t, o.Val())
@@ -98,7 +96,7 @@ func (f flattener) copy(t types.Type) types.Type {
 }
 
 func (f flattener) named(t *types.Named) types.Type {
-	if pkg := t.Obj().Pkg(); pkg == nil || !inProject(pkg.Path()) {
+	if pkg := t.Obj().Pkg(); pkg == nil || !ownPath.MatchString(pkg.Path()) {
 		if t.TypeArgs().Len() == 0 {
 			return t
 		}
@@ -109,7 +107,7 @@ func (f flattener) named(t *types.Named) types.Type {
 		}
 		return types.NewStruct(fields, nil)
 	}
-	key, name := types.TypeString(t, shortPath), flatName(t.Obj())
+	key, name := types.TypeString(t, nil), f.name(t.Obj())
 	if t.TypeArgs().Len() > 0 {
 		name = key
 	}
