@@ -51,9 +51,9 @@ func (w *world) hadFault(r *replica, since time.Duration) bool {
 	})
 }
 
-// noteJoin decides whether a ready replica has joined the cluster. A seed that has restarted cannot know that a cluster
-// exists, so the replicas that start with it first form one of their own. They have joined when they list a member of
-// the old one, and at the latest when a seed has run for as long as the page allows a join to take.
+// noteJoin decides whether a ready replica has joined the cluster. A seed that has restarted, or has lost all members,
+// cannot name the cluster, so the replicas that join it form one of their own. They have joined when they list a member of
+// the old one, and at the latest when a seed has been healthy for as long as the page allows a join to take.
 func (w *world) noteJoin(r *replica, members map[string]bool) {
 	if r.ready == never || r.joined != never {
 		return
@@ -62,7 +62,8 @@ func (w *world) noteJoin(r *replica, members map[string]bool) {
 	cluster := slices.DeleteFunc(slices.Clone(all), func(old *replica) bool { return old.joined == never })
 	listsOne := slices.ContainsFunc(cluster, func(old *replica) bool { return members[old.name] })
 	seedHasRun := slices.ContainsFunc(all, func(s *replica) bool {
-		return w.isSeed(s) && w.now()-s.started >= w.limit(30*time.Second, time.Minute)
+		since := w.now() - w.limit(30*time.Second, time.Minute)
+		return w.isSeed(s) && s.started <= since && !w.hadFault(s, since-time.Minute)
 	})
 	if len(cluster) == 0 || listsOne || seedHasRun {
 		r.joined = w.now()
