@@ -135,3 +135,33 @@ func TestNodeOutsideItsSeedsWarnsOnlyIfItIsProbed(t *testing.T) {
 		})
 	}
 }
+
+// slowly takes a millisecond for each member, and two seconds for each ping.
+type slowly struct{ memberlist.NopDelegate }
+
+func (slowly) NotifyAlive(*memberlist.Node) error {
+	time.Sleep(time.Millisecond)
+	return nil
+}
+
+func (slowly) NotifyPingComplete(*memberlist.Node, time.Duration, []byte) {
+	time.Sleep(2 * time.Second)
+}
+
+func TestReadyWaitsForTheWholeJoinAndNoLonger(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.invent(w.start(0), 600)
+		list := w.start(600, func(c *memberlist.Config) { c.Alive = slowly{} })
+		go list.Join(addresses(0, 1))
+		w.expectReady(400*time.Millisecond, list, "not joined")
+		w.expectReady(400*time.Millisecond, list, "")
+	})
+	inWorld(t, func(w *world) {
+		w.start(0)
+		list := w.start(1, func(c *memberlist.Config) { c.Ping = slowly{} })
+		list.Join(addresses(0, 1))
+		w.expectReady(time.Minute, list, "")
+		list.Shutdown()
+		time.Sleep(2 * time.Second) // the last callback ends
+	})
+}

@@ -34,10 +34,9 @@ import (
 // callbacks. Do not use it for a liveness probe.
 func Ready(list *memberlist.Memberlist) error {
 	node := peek.SeedsOf(list)
-	hasJoined := node.HasJoined()
 	state, s := node.Readiness(), list.Status()
 	state.Asked.Store(true)
-	if hasJoined && s.EventBacklog == 0 { // Members lacks the members whose events wait
+	if node.HasJoined() {
 		state.Joined.Store(true)
 	}
 	switch {

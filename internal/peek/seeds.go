@@ -16,7 +16,7 @@ type Seeds interface {
 	// JoinError returns the error behind Status.JoinError, or nil.
 	JoinError() error
 
-	// HasJoined reports whether the node has ever listed another member.
+	// HasJoined reports whether the node has merged a table with another member, and has delivered the events of that merge.
 	HasJoined() bool
 
 	// Readiness returns what seeds.Follow and seeds.Ready share about this node.

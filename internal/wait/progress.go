@@ -51,6 +51,9 @@ func (p *Progress) Push(n int) { p.pushed.Add(uint64(n)) }
 // Last returns the number of the newest entry.
 func (p *Progress) Last() uint64 { return p.pushed.Load() }
 
+// IsDone reports whether the entry with that number has ended.
+func (p *Progress) IsDone(number uint64) bool { return p.done.Load() >= number }
+
 // Finish ends the oldest entry that is not done.
 func (p *Progress) Finish() { p.FinishTo(p.done.Load() + 1) }
 

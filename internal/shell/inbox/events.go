@@ -279,6 +279,12 @@ func (b *Inbox) AwaitEvents(ctx context.Context, within life.Goroutine, patience
 	return !own && q.progress.Await(ctx, last, patience)
 }
 
+// Delivered returns a function that reports whether the events that wait now have been delivered.
+func (b *Inbox) Delivered() func() bool {
+	last := b.events.progress.Last()
+	return func() bool { return b.events.progress.IsDone(last) }
+}
+
 // Backlog returns how many events wait for their callbacks.
 func (b *Inbox) Backlog() int {
 	b.events.mu.Lock()

@@ -139,6 +139,7 @@ func (e *Exchanger) Merge(remote *Remote) {
 		return true
 	})
 	remote.nodes = nil
+	e.noteMerge()
 	if len(ownPart) > 0 {
 		e.driver.Step(func(s *core.Core, now time.Time) { s.TellOfMerger(now, ownPart) })
 	}

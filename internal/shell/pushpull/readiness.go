@@ -3,6 +3,7 @@ package pushpull
 import (
 	"time"
 
+	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/resolve"
@@ -23,7 +24,17 @@ func (e *Exchanger) LastRefusal() time.Time { return e.report.Seeds.LastRefusal(
 func (e *Exchanger) JoinError() error { return e.report.JoinError() }
 
 // HasJoined implements peek.Seeds.
-func (e *Exchanger) HasJoined() bool { return e.report.HasJoined() }
+func (e *Exchanger) HasJoined() bool {
+	delivered := e.firstMerge.Load()
+	return delivered != nil && (*delivered)()
+}
+
+// noteMerge follows the merge of a whole table. The first one that leaves this node with another member is its join.
+func (e *Exchanger) noteMerge() {
+	if e.firstMerge.Load() == nil && !driver.Get(e.driver, (*core.Core).Alone) {
+		e.firstMerge.CompareAndSwap(nil, backport.New(e.inbox.Delivered()))
+	}
+}
 
 // Readiness implements peek.Seeds.
 func (e *Exchanger) Readiness() *peek.Readiness { return &e.readiness }
