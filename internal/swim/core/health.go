@@ -13,7 +13,7 @@ import (
 // other members the lost time back.
 func (c *Core) noteReception(now time.Time) {
 	if c.hasBeenSilent(now) {
-		c.markAllStale()
+		c.markAllStale(now)
 	}
 	if lost, wasDeaf := c.health.Received(now); wasDeaf {
 		c.endAlarms()

@@ -275,7 +275,7 @@ func (c *Core) signedLeave(now time.Time, m *member, d *wire.Dead) {
 	c.heal.Found(m.Name())
 }
 
-// Credentials returns the version bytes for each of the entries from AppendEntries, or nil for a member without a key.
+// Credentials returns the version bytes for each of the entries from EntriesToSend, or nil for a member without a key.
 // It replaces this node's entry by the one that was signed last.
 func (c *Core) Credentials(entries []swim.Entry) (versions [][]byte) {
 	versions = make([][]byte, len(entries))
