@@ -1,4 +1,4 @@
-# .ci/run runs "make test" and "make promises". The other targets take too long for CI.
+# .ci/run runs "make test" and "make promises". These include "older" and "api". The other targets take too long for CI.
 GO ?= go
 TESTFLAGS ?=
 
@@ -7,9 +7,10 @@ TESTFLAGS ?=
 APART = compat/serfagent compat/serfsuites compat/serfvs measure/bench measure/detect measure/viewvs system/netns system/prometheus
 LIST = $(GO) list ./... | grep -vE "/test/($$(echo $(APART) | tr ' ' '|'))(/|$$)"
 
-test: older
+test:
 	$(GO) vet $$($(LIST))
 	$(GO) test -count=1 -timeout 30m $(TESTFLAGS) $$($(LIST) | grep -vE '/(promises|compat/api)$$')
+	$(MAKE) --no-print-directory older
 
 # Mixed clusters with versions that many programs still require. A file in compat/older takes the place of go.mod.
 # v0.3.1 picks its relays at random and can miss the only one, so the checks that count on its relays are left out.
@@ -22,7 +23,7 @@ older:
 	$(OLDER)/serf-v0.10.1.mod ./compat/serfvs -skip Figures
 
 full:
-	$(GO) test -count=1 -timeout 24h -v $(TESTFLAGS) ./compat -full
+	$(GO) test -count=1 -timeout 24h -v ./compat -full $(TESTFLAGS)
 
 # Checks that all that the commits in promises/releases.txt have offered still works.
 promises: api
@@ -39,11 +40,11 @@ released:
 
 # Runs the tests in memory, with the commit REV of this library in the place of v0.7.0.
 previous:
-	GO='$(GO)' sh previous.sh '$(REV)' $(TESTFLAGS) ./compat
+	GO='$(GO)' sh previous.sh '$(REV)' ./compat $(TESTFLAGS)
 
 # Kills real processes, and compares this library with v0.7.0.
 RUNS ?= 5
 crash:
-	$(GO) test -count=1 -timeout 2h -v -run Table $(TESTFLAGS) ./measure/crash -runs $(RUNS)
+	$(GO) test -count=1 -timeout 2h -v -run Table ./measure/crash -runs $(RUNS) $(TESTFLAGS)
 
 .PHONY: test older api full promises released previous crash

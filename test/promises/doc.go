@@ -10,7 +10,7 @@
 // The tests take each release from git, so they need the whole history. They keep these trees in
 // the folder memberlist-promises of the user's cache, which may be deleted at any time.
 //
-//	api_test.go       exported names, by apidiff; flatten_test.go lets apidiff follow aliases
+//	api_test.go       exported names, by apidiff
 //	suite_test.go     the newest release's tests on today's code, apart from exceptions.txt
 //	command_test.go   verbs and flags
 //	routes_test.go    HTTP routes, and the answers of real agents

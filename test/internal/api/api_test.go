@@ -26,6 +26,7 @@ func check(t *testing.T, path, source string) *types.Package {
 
 const sample = `
 const Const = 1
+type Kind int
 var Var, hidden int
 func Func(*Struct) {}
 type Interface interface{ Method() }
@@ -36,7 +37,7 @@ func (Struct) Method() {}
 
 func TestNamesOfEveryKindAreFound(t *testing.T) {
 	got := slices.Sorted(slices.Values(Names(check(t, "p", sample))))
-	want := strings.Fields("Const Func Interface Interface.Method Struct Struct.Field Struct.Method Struct.Promoted Var")
+	want := strings.Fields("Const Func Interface Interface.Method Kind Struct Struct.Field Struct.Method Struct.Promoted Var")
 	if !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -46,6 +47,7 @@ func TestBreaksAreFoundUnderAnotherImportPath(t *testing.T) {
 	original := API{"p": check(t, "github.com/hashicorp/memberlist", sample)}
 	for _, c := range []struct{ from, to, want string }{
 		{"Field, field", "Field, Added", ""},
+		{"Kind int", "Kind int64", "Kind (underlying type): value changed"},
 		{"Const = 1", "Const = 2", "Const: value changed"},
 		{"Field, field", "field", "Struct.Field: removed"},
 		{"Func(*Struct)", "Func(Struct)", "Func: changed"},

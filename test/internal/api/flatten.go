@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"go/constant"
 	"go/token"
 	"go/types"
 	"regexp"
@@ -41,10 +42,20 @@ func flatten(all API) *types.Package {
 		for _, name := range pkg.Scope().Names() {
 			if o := pkg.Scope().Lookup(name); o.Exported() {
 				f.flat.Scope().Insert(f.object(o))
+				f.fixBasicType(o)
 			}
 		}
 	}
 	return f.flat
+}
+
+// fixBasicType adds a constant that names the underlying type of o, because apidiff lets an int become an int64.
+func (f flattener) fixBasicType(o types.Object) {
+	_, isType := o.(*types.TypeName)
+	if basic, ok := o.Type().Underlying().(*types.Basic); ok && isType {
+		value := constant.MakeString(types.Typ[basic.Kind()].Name())
+		f.flat.Scope().Insert(types.NewConst(token.NoPos, f.flat, f.name(o)+" (underlying type)", types.Typ[types.UntypedString], value))
+	}
 }
 
 func (f flattener) object(o types.Object) types.Object {
@@ -98,7 +109,7 @@ func (f flattener) copy(t types.Type) types.Type {
 func (f flattener) named(t *types.Named) types.Type {
 	if pkg := t.Obj().Pkg(); pkg == nil || !ownPath.MatchString(pkg.Path()) {
 		if t.TypeArgs().Len() == 0 {
-			return t
+			return f.foreign(t)
 		}
 		// apidiff ignores the arguments of a foreign type such as iter.Seq[Event], so they become fields.
 		fields := []*types.Var{types.NewField(token.NoPos, f.flat, t.Obj().Name(), t.Origin(), false)}
@@ -125,6 +136,15 @@ func (f flattener) named(t *types.Named) types.Type {
 		named.AddMethod(f.method(types.NewParam(token.NoPos, f.flat, "", receiver), m))
 	}
 	return named
+}
+
+// foreign returns one type for each name, because packages from two modules have two copies of a type such as net.Conn.
+func (f flattener) foreign(t *types.Named) *types.Named {
+	key := types.TypeString(t, nil)
+	if f.copies[key] == nil {
+		f.copies[key] = t
+	}
+	return f.copies[key]
 }
 
 // method keeps only the name of an unexported method, which decides what interfaces the type implements.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	theirs "github.com/hashicorp/memberlist"
+
 	ours "github.com/swimguard/memberlist"
 )
 

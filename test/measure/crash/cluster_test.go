@@ -88,7 +88,7 @@ func freeAddress(t *testing.T) string { return fmt.Sprint("127.0.0.1:", testkit.
 // start returns when the new agent listens. The agent ends with the test.
 func (c *cluster) start(l library, name, addr string) *agent {
 	ip, port, _ := strings.Cut(addr, ":")
-	args := append([]string{"-name", name, "-bind", ip, "-port", port}, c.theirFlags...)
+	args := append([]string{"-join-once", "-name", name, "-bind", ip, "-port", port}, c.theirFlags...)
 	if l == ours {
 		args = []string{"agent", "-plain", "-json", "-name", name, "-bind", addr} // the incumbent is plain too
 	}

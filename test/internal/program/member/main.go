@@ -35,6 +35,7 @@ func main() {
 	flag.BoolVar(&c.DisableTcpPings, "no-tcp-pings", false, "set DisableTcpPings")
 	flag.IntVar(&c.GossipNodes, "gossip-nodes", c.GossipNodes, "`number` of members that get each round of gossip")
 	flag.IntVar(&c.RetransmitMult, "retransmit-mult", c.RetransmitMult, "`number` that scales how often an update is sent")
+	joinOnce := flag.Bool("join-once", false, "exit if a join fails")
 	mebibytes := flag.Int("memory", 0, "fill this many `MiB` of memory")
 	flag.Parse()
 
@@ -49,8 +50,12 @@ func main() {
 	// The member joins every argument, so that the start of a cluster does not depend on gossip.
 	for _, address := range flag.Args() {
 		for {
-			if _, err := list.Join([]string{address}); err == nil {
+			_, err := list.Join([]string{address})
+			if err == nil {
 				break
+			}
+			if *joinOnce {
+				log.Fatal(err)
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
