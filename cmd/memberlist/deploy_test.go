@@ -186,3 +186,11 @@ func TestDockerAcceptsTheNamesOfTheDockerPage(t *testing.T) {
 		}
 	}
 }
+
+func TestRemediesNameCausesThatNoSignShows(t *testing.T) {
+	for _, cause := range []string{"no other host has this node's advertised address", "check that `NoBroadcasts` is false"} {
+		if !strings.Contains(shipped(t, "docs/troubleshooting.md"), cause) {
+			t.Errorf("troubleshooting.md lacks %q", cause)
+		}
+	}
+}

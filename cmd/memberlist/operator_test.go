@@ -37,14 +37,6 @@ func TestFailedMembersAreCountedUntilTheyAreForgotten(t *testing.T) {
 	})
 }
 
-func TestRemediesNameCausesThatNoSignShows(t *testing.T) {
-	for _, cause := range []string{"no other host has this node's advertised address", "check that `NoBroadcasts` is false"} {
-		if !strings.Contains(shipped(t, "docs/troubleshooting.md"), cause) {
-			t.Errorf("troubleshooting.md lacks %q", cause)
-		}
-	}
-}
-
 func TestKeysSaysHowToGiveAFile(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		os.WriteFile("new.key", []byte(testKeys[1]), 0o600)
