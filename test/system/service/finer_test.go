@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/sim/scenario"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -232,7 +233,7 @@ func (w *world) checkLeader() {
 }
 
 // checkKeys follows a step of a rotation that has reported success on the replica at.
-func (w *world) checkKeys(at *replica, began time.Duration, keys [][]byte) {
+func (w *world) checkKeys(at *replica, began time.Duration, keys [][]byte, messages map[string]string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.checkKeyStep(at, began, keys)
@@ -244,6 +245,9 @@ func (w *world) checkKeys(at *replica, began time.Duration, keys [][]byte) {
 	for _, r := range w.running() {
 		mustHave := !mayHaveFailed(r) && !mayHaveFailed(at)
 		w.shares.count(lockedOut, mustHave)
+		if mustHave && messages[r.name] == keyfile.NotAsked { // gossip may have brought it the keys by chance
+			w.violate(lockedOut, "a step of the rotation has succeeded on %v, and has not asked %v", at, r)
+		}
 		if r.hasKeys(keys) {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/serf"
 )
 
 func addressOf(number int) netip.AddrPort {
@@ -130,9 +131,12 @@ func (w *world) rotate(key []byte) {
 		w.secret.Store(&keys)
 		for try := 0; ; try++ {
 			began := w.now()
-			if all := w.lockedRunning(); len(all) > 0 && w.rotationStep(all[try%len(all)], step, old, key) {
-				w.checkKeys(all[try%len(all)], began, keys)
-				break
+			if all := w.lockedRunning(); len(all) > 0 {
+				at := all[try%len(all)]
+				if messages, ok := w.rotationStep(at, step, old, key); ok {
+					w.checkKeys(at, began, keys, messages)
+					break
+				}
 			}
 			if !w.sleep(5 * time.Second) {
 				return
@@ -141,29 +145,31 @@ func (w *world) rotate(key []byte) {
 	}
 }
 
-func (w *world) rotationStep(r *replica, step int, old, key []byte) bool {
+// rotationStep reports whether a step has succeeded, and returns serf's messages about members.
+func (w *world) rotationStep(r *replica, step int, old, key []byte) (messages map[string]string, ok bool) {
 	if r.serf == nil { // each replica reads the secret once a minute
 		found, err := r.list.Readiness(r.ctx)
 		switch {
 		case err != nil:
-			return false
+			return nil, false
 		case step == 0:
-			return found.MayUse(must(memberlist.IDOfKey(key)))
+			return nil, found.MayUse(must(memberlist.IDOfKey(key)))
 		case step == 1:
-			return found.MayRemove(must(memberlist.IDOfKey(old)))
+			return nil, found.MayRemove(must(memberlist.IDOfKey(old)))
 		}
-		return len(found.Keys) == 1
+		return nil, len(found.Keys) == 1
 	}
+	var response *serf.KeyResponse
 	var err error
 	switch manager := r.serf.KeyManager(); step {
 	case 0:
-		_, err = manager.InstallKey(base64.StdEncoding.EncodeToString(key))
+		response, err = manager.InstallKey(base64.StdEncoding.EncodeToString(key))
 	case 1:
-		_, err = manager.UseKey(base64.StdEncoding.EncodeToString(key))
+		response, err = manager.UseKey(base64.StdEncoding.EncodeToString(key))
 	default:
-		_, err = manager.RemoveKey(base64.StdEncoding.EncodeToString(old))
+		response, err = manager.RemoveKey(base64.StdEncoding.EncodeToString(old))
 	}
-	return err == nil
+	return response.Messages, err == nil
 }
 
 // hasKeys reports whether a replica can go on with the next step.

@@ -47,7 +47,7 @@ var planted = []struct {
 		Old:  "if a.incarnation < m.Incarnation() || m.Gone() {",
 		New:  "if a.incarnation < m.Incarnation() || m.Gone() || (unmended && !a.witness) {",
 	}}},
-	{"a key request skips hidden members", 9, lockedOut, []unmend.Edit{{
+	{"a key request skips hidden members", 31, lockedOut, []unmend.Edit{{
 		File: "serf/ask.go",
 		Old:  "if matcher.Matches(m.Name, m.Meta) {",
 		New:  "if matcher.Matches(m.Name, m.Meta) && !(unmended && read(s, (*core.Core).Hidden)[m.Name] != nil) {",
