@@ -85,7 +85,11 @@ func randomDay(seed uint64) *scenario.Case {
 	if day.Nodes > 2 && rng.IntN(4) == 0 { // a rotation while a member is hidden is too rare by chance
 		host := 1 + rng.IntN(day.Nodes-1) // the operator tries host 0 first
 		lossy := scenario.Fault{At: 10 * time.Second, Verb: "lossy", Nodes: []int{host}, Share: 0.8, Word: "in", Lasts: 2 * time.Minute}
-		day.Faults = append(day.Faults, lossy, scenario.Fault{At: 50 * time.Second, Verb: "rotate"})
+		day.Faults = append(day.Faults, lossy)
+		// A member that a request skips still answers it half of the time, so one rotation shows too little.
+		for at := 50 * time.Second; at < 2*time.Minute; at += 20 * time.Second {
+			day.Faults = append(day.Faults, scenario.Fault{At: at, Verb: "rotate"})
+		}
 	}
 	slices.SortStableFunc(day.Faults, func(a, b scenario.Fault) int { return cmp.Compare(a.At, b.At) })
 	return day
