@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/reconcile"
+	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -47,6 +49,22 @@ func staleEntry(m *member) swim.Entry {
 	suspect := m.Record().Copy()
 	suspect.State = swim.Suspect
 	return swim.Entry{Node: suspect}
+}
+
+// staleFilter marks the stale members in a comparison, to which a table can grow just after a silence.
+type staleFilter struct {
+	*reconcile.Reconciler
+	table *table.Table
+}
+
+func (f staleFilter) Respond(x *Comparison, in *wire.Sync, cluster []byte) (swim.Turn, error) {
+	out, err := f.Reconciler.Respond(x, in, cluster)
+	for i, e := range out.Entries {
+		if m := f.table.Named(e.Node.Name); m != nil && m.State() == swim.Alive && detailsOf(m).stale {
+			out.Entries[i] = staleEntry(m)
+		}
+	}
+	return out, err
 }
 
 // lacksStale reports whether r is another node's entry for a stale member, of which this node knows no more. Then this
