@@ -11,6 +11,7 @@
 //	query.go, reply.go       asking; answering and relaying
 //	gossip.go, pushpull.go   how messages travel
 //	flood.go, ring.go        how user events travel when they are many
+//	resend.go                how they travel while members are suspect
 //	reconnect.go             the search for members that are gone
 //	backlog.go, coalesce.go  what waits for the program
 package core

@@ -29,7 +29,10 @@ func (c *Core) SendEvent(now time.Time, e message.Event) bool {
 	}
 	e.LTime = c.events.clock.tick()
 	c.acceptEvent(now, e, byGossip)
-	c.queueEvent(now, e.Encode()).Value.own = true
+	msg := e.Encode()
+	c.queueEvent(now, msg).Value.own = true
+	c.gossip.resend.add(ownEvent{msg, e.LTime, now})
+	c.resendEvents(now)
 	c.fx.Gossip = true
 	return true
 }

@@ -24,6 +24,12 @@ func TestFoundDays(t *testing.T) {
 			19.098s partition n2 for=4m40.902s
 			24.284s partition n0 for=4m35.716s
 			2m8.396s scale n11 n8 n0 n9 for=2.107s`,
+		"its table grows at that moment, so it compares": `cluster nodes=31 seed=9000294 ends=3m defaults=dropin state=dir writes=rare
+			7.039s partition n24 for=2m52.961s
+			22.578s kill n3 for=2m37.422s
+			1m19.931s scale n2 for=1m40.069s`,
+		"half of the gossip goes to members that are cut off": `cluster nodes=21 seed=1 ends=90s defaults=dropin lease=10s messages=serf timing=wan
+			5s partition n0 n3 n5 n7 n9 n11 n13 n15 n17 n19 for=85s`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			day, err := parse(text)
