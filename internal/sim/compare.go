@@ -46,6 +46,7 @@ func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
 	if err != nil {
 		c.fail(n, ruleComparison, err)
 	}
+	n.Core.MarkStale(c.now(n), out.Entries)
 	if in.Sync.Kind == wire.SyncGive || in.Sync.Kind == wire.SyncLast {
 		if at.IsValid() {
 			n.Core.ReadOwnName(c.now(n), at, s.states)

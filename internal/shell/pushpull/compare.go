@@ -188,8 +188,9 @@ func (e *Exchanger) respond(x *core.Comparison, in *Remote) (*tableState, *wire.
 	var turn swim.Turn
 	var out *tableState
 	var err error
-	e.driver.Read(func(s *core.Core) {
+	e.driver.ReadAt(func(s *core.Core, now time.Time) {
 		turn, err = s.Reconciler().Respond(x, in.sync, in.cluster)
+		s.MarkStale(now, turn.Entries)
 		in.partial, in.cluster = true, nil // Respond has decided about the ids
 		out = &tableState{records: turn.Entries, cluster: turn.Cluster}
 		if e.identity != nil {

@@ -29,7 +29,7 @@ func (e *Exchanger) HasJoined() bool {
 	return delivered != nil && (*delivered)()
 }
 
-// noteMerge follows the merge of a whole table. The first one that leaves this node with another member is its join.
+// noteMerge follows the last part of a merge. The first one that leaves this node with another member is its join.
 func (e *Exchanger) noteMerge() {
 	if e.firstMerge.Load() == nil && !driver.Get(e.driver, (*core.Core).Alone) {
 		e.firstMerge.CompareAndSwap(nil, backport.New(e.inbox.Delivered()))

@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/swim/reconcile"
-	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -33,10 +31,10 @@ func (c *Core) markAllStale(now time.Time) {
 	for _, m := range c.table.All() {
 		if m != c.self && !m.Gone() {
 			editDetails(c.table.Own(m), func(r details) details { r.stale = true; return r })
-			c.reconcile.Rejoin()
 		}
 	}
-	c.syncAgain(now)
+	c.reconcile.WantUserState()
+	c.syncSoon(now)
 }
 
 func markFresh(m *member) {
@@ -45,26 +43,32 @@ func markFresh(m *member) {
 	}
 }
 
+func (c *Core) isStale(m *member, silent bool) bool {
+	return m != c.self && m.State() == swim.Alive && (silent || detailsOf(m).stale)
+}
+
 func staleEntry(m *member) swim.Entry {
 	suspect := m.Record().Copy()
 	suspect.State = swim.Suspect
 	return swim.Entry{Node: suspect}
 }
 
-// staleFilter marks the stale members in a comparison, to which a table can grow just after a silence.
-type staleFilter struct {
-	*reconcile.Reconciler
-	table *table.Table
-}
-
-func (f staleFilter) Respond(x *Comparison, in *wire.Sync, cluster []byte) (swim.Turn, error) {
-	out, err := f.Reconciler.Respond(x, in, cluster)
-	for i, e := range out.Entries {
-		if m := f.table.Named(e.Node.Name); m != nil && m.State() == swim.Alive && detailsOf(m).stale {
-			out.Entries[i] = staleEntry(m)
+// MarkStale marks the stale members among the entries of a comparison, as EntriesToSend does for a whole table.
+func (c *Core) MarkStale(now time.Time, entries []swim.Entry) {
+	silent := c.hasBeenSilent(now)
+	for i, e := range entries {
+		if m := c.table.Named(e.Node.Name); m != nil && c.isStale(m, silent) {
+			entries[i] = staleEntry(m)
 		}
 	}
-	return out, err
+}
+
+// syncSoon brings the next regular round forward.
+func (c *Core) syncSoon(now time.Time) {
+	t := &c.rounds[roundPushPull]
+	if due := c.reconcile.Soon(now); t.Scheduled() && due.Before(t.At()) {
+		c.pushPullAt(now, due)
+	}
 }
 
 // lacksStale reports whether r is another node's entry for a stale member, of which this node knows no more. Then this

@@ -21,3 +21,24 @@ func TestSilentNodeDoesNotLookAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestComparisonAfterASilenceMarksMembers(t *testing.T) {
+	s, now := crowdedCore(5, nil)
+	s.noteReception(now)
+	entries := s.AppendEntries(nil)
+	s.MarkStale(now.Add(time.Minute), entries)
+	if e := entries[1]; e.Node.State != swim.Suspect || e.Incarnation != 0 {
+		t.Errorf("%s is %v at %d", e.Node.Name, e.Node.State, e.Incarnation)
+	}
+}
+
+func TestRoundAfterASilenceCarriesTheUserState(t *testing.T) {
+	s, now := crowdedCore(5, nil)
+	s.noteReception(now)
+	now = now.Add(5 * time.Minute)
+	s.reconcile.Begin(now, false) // it reaches nobody
+	s.noteReception(now)
+	if d, _ := s.reconcile.Begin(now.Add(2*time.Second), false); !d.User {
+		t.Error("it does not")
+	}
+}

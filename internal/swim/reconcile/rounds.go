@@ -207,8 +207,16 @@ func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 	}
 	r.joined, r.hurried[Hasty] = true, Hasty.rounds()
 	r.userDue = now.Sub(r.table.Epoch()) + r.p.PushPullInterval // the join has brought the user state
-	return now.Add(newcomerSync + swim.RandomUpTo(r.rng, newcomerSync)), true
+	return r.Soon(now), true
 }
+
+// Soon returns the time for an exchange that completes an earlier one.
+func (r *Reconciler) Soon(now time.Time) time.Time {
+	return now.Add(newcomerSync + swim.RandomUpTo(r.rng, newcomerSync))
+}
+
+// WantUserState lets the next regular round carry the user state, because the last ones have reached nobody.
+func (r *Reconciler) WantUserState() { r.userDue = 0 }
 
 // AfterMove returns the time for a round before the one at next, after a member has changed its address. By then the
 // members whose names are claimed are no partners. After a burst of three, ok is true once in a PushPullInterval.
