@@ -44,14 +44,14 @@ func (c *Core) resendEvents(now time.Time) {
 	if len(r.events) == 0 || len(c.running) > swim.FewMembers || !c.hasSuspect() {
 		return
 	}
-	for _, e := range r.events {
+	r.events = slices.DeleteFunc(r.events, func(e ownEvent) bool {
 		// A member would count an event as dropped if it is nearly a whole EventBuffer behind.
-		isRecent := now.Sub(e.sent) <= resendAge && uint64(c.events.clock)-e.ltime <= uint64(c.p.EventBuffer/2)
-		if isRecent && r.limit.Take(now, resendPause, (resendBurst-1)*resendPause) {
-			c.sendToUnsuspected(e.msg)
-		}
+		return now.Sub(e.sent) > resendAge || uint64(c.events.clock)-e.ltime > uint64(c.p.EventBuffer/2)
+	})
+	for len(r.events) > 0 && r.limit.Take(now, resendPause, (resendBurst-1)*resendPause) {
+		c.sendToUnsuspected(r.events[0].msg)
+		r.events = r.events[1:]
 	}
-	r.events = nil
 }
 
 func (c *Core) hasSuspect() bool {
