@@ -138,7 +138,7 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 		s.times++
 		n.timesSent[string(msg)] = s
 		limit, m := n.transmitLimit(), n.Core.Member(about)
-		if number, transmits := m.Update(); s.number != 0 && s.number != number && c.isQueuedUpdate(m, string(msg)) {
+		if number, transmits := m.Update(); s.number != number && c.isQueuedUpdate(m, string(msg)) {
 			limit += transmits // in this step it was sent for the last time, and queued again
 		}
 		if s.times > limit {
