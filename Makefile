@@ -31,7 +31,7 @@
 # make page-build   builds status/web/dist from status/web/src
 # make page-test    tests the page in a browser (one to two minutes)
 # make page-bench   how fast the page is with 100 and 1,000 members, and its memory after MINUTES=1
-# make page-images  the screenshots in docs/images (three minutes; needs pngquant and advpng)
+# make page-images  the screenshots in docs/images (three minutes; needs pngquant and cwebp)
 
 GO          ?= go
 PKGS        ?= ./...
@@ -141,7 +141,7 @@ page-bench: page-build
 page-images: page-build
 	cd status/web && node test/screenshots.js
 	pngquant --force --nofs --speed 1 --ext .png 48 docs/images/page-*.png
-	advpng -z -4 docs/images/page-*.png
+	for f in docs/images/page-*.png; do cwebp -quiet -z 9 $$f -o $${f%.png}.webp && rm $$f || exit 1; done
 
 sim:
 	$(GO) test -count=1 -timeout 24h -run '^TestSimRandom$$' -v ./internal/sim -sim.seed=$(or $(SEED),$$(date +%s)00000) \
