@@ -28,6 +28,7 @@ type suspicion struct {
 	total   time.Duration // of those that are refuted
 	began   time.Time     // the last one
 	expires time.Time     // zero while the member is suspect
+	streak  streak
 }
 
 func (s suspicion) relapsed() bool { return s.count > 1 && s.total >= leastTotal }

@@ -44,6 +44,7 @@ type Options struct {
 	// A member that is suspected repeatedly gets its keys back only after 10 s without a suspicion. This rule starts
 	// when its suspicions, each within 10 s of the last, have lasted 2 s in total. The rule is off while several members,
 	// and more than an eighth of all, were suspect in the last 10 s, because the network is then the likely cause.
+	// The total starts at zero again when one other member alone has raised three suspicions in a row.
 	KeepSuspects bool
 }
 
@@ -68,7 +69,7 @@ func New(list *memberlist.Memberlist, o Options) *Ring {
 	r.ended, r.end = context.WithCancelCause(context.Background())
 	r.now.Store(&state{NewSnapshot(o.choose(peek.Members(list))), make(chan struct{})})
 	lists := make(chan []*memberlist.Node)
-	go r.follow(lists, o)
+	go r.follow(lists, o, list.Explain)
 	go func() {
 		defer close(lists)
 		for members, err := range list.FollowMembers(r.ended) {
@@ -83,7 +84,7 @@ func New(list *memberlist.Memberlist, o Options) *Ring {
 }
 
 // follow publishes the owners after each list, and when a past suspicion stops counting.
-func (r *Ring) follow(lists <-chan []*memberlist.Node, o Options) {
+func (r *Ring) follow(lists <-chan []*memberlist.Node, o Options, explain explainer) {
 	var members []*memberlist.Node
 	var recent suspicions
 	for {
@@ -97,6 +98,7 @@ func (r *Ring) follow(lists <-chan []*memberlist.Node, o Options) {
 		}
 		if !o.KeepSuspects {
 			recent = recent.after(time.Now(), members)
+			recent.dismissStreaks(explain)
 		}
 		r.publish(NewSnapshot(recent.withoutRelapsed(o.choose(slices.Clone(members)), len(members))))
 	}

@@ -17,6 +17,9 @@ func TestFoundDays(t *testing.T) {
 		"a member that loses only UDP becomes slow": `cluster nodes=12 seed=82 ends=2m seeds=list
 			10s udp n1 share=0.7 for=2m out
 			22s delay n1 by=318ms for=100s`,
+		"a member that sends no UDP keeps declaring a slow one dead": `cluster nodes=3 seed=27 ends=3m lease=10s messages=serf tcppings=off writes=rare
+			8.243s delay n0 by=589ms for=2m
+			10.527s udp n1 share=1 for=2m out`,
 		"the only seed runs for a moment, and introduces new members to each other": `cluster nodes=5 seed=5000149 ends=8m messages=serf seeds=first writes=rare
 			24.388s scale n1 n0 n4 for=7m35.612s
 			53.239s scale n0 n3 for=3m43.317s`,
