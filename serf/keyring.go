@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/keyfile"
@@ -80,32 +82,47 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 	if ring == nil {
 		return &message.KeyResponse{Message: "No keyring to modify (encryption not enabled)"}
 	}
-	change := map[string]func([]byte) error{queryInstallKey: ring.AddKey, queryUseKey: ring.UseKey, queryRemoveKey: ring.RemoveKey}[q.Name]
 	installed := slices.ContainsFunc(ring.GetKeys(), func(key []byte) bool { return slices.Equal(key, request.Key) })
 	if q.Name == queryInstallKey && !installed && len(ring.GetKeys()) >= maxKeys {
 		return &message.KeyResponse{Message: fmt.Sprintf("the keyring is full: it has %d keys", maxKeys)}
 	}
+	primary := slices.Equal(ring.GetPrimaryKey(), request.Key)
+	changesNothing := map[string]bool{queryInstallKey: installed, queryUseKey: primary, queryRemoveKey: !installed}[q.Name]
 	if s.conf.MemberlistConfig.KeySource != nil { // the next reload would undo a change
-		primary := slices.Equal(ring.GetPrimaryKey(), request.Key)
-		if map[string]bool{queryInstallKey: installed, queryUseKey: primary, queryRemoveKey: !installed}[q.Name] {
+		if changesNothing {
 			return &message.KeyResponse{Result: true}
 		}
 		return &message.KeyResponse{Message: "this member takes its keys from a KeySource; change them there"}
 	}
-	if err := change(request.Key); err != nil {
+	if err := s.changeKeys(q, request.Key, changesNothing); err != nil {
 		words := map[string]string{queryInstallKey: "install key", queryUseKey: "change primary key", queryRemoveKey: "remove key"}
 		s.log.Write(logs.SerfKeysNotChanged, words[q.Name], err, q.SourceNode())
 		return &message.KeyResponse{Message: err.Error()}
 	}
 	s.log.Write(logs.SerfKeysChanged, q.SourceNode(), q.Name)
 	if err := s.keys.save(ring); err != nil {
-		return &message.KeyResponse{Message: notSaved + err.Error()}
+		return &message.KeyResponse{Message: keyfile.NotSaved + err.Error()}
 	}
 	return &message.KeyResponse{Result: true}
 }
 
-// notSaved begins the message of a member whose KeyringFile lacks its present keys.
-const notSaved = keyfile.NotSaved
+var errOvertaken = errors.New("a newer key request has arrived first; repeat this request if you still want the change")
+
+// changeKeys applies a key request to the keyring, unless that would undo a newer request.
+func (s *Serf) changeKeys(q *Query, key []byte, changesNothing bool) error {
+	change := core.KeyChange{Request: q.request, Key: string(key), Primary: q.Name == queryUseKey}
+	overtaken := read(s, func(c *core.Core) bool { return c.IsOvertaken(change) })
+	if overtaken && !changesNothing {
+		return errOvertaken
+	}
+	ring := s.conf.MemberlistConfig.Keyring
+	apply := map[string]func([]byte) error{queryInstallKey: ring.AddKey, queryUseKey: ring.UseKey, queryRemoveKey: ring.RemoveKey}[q.Name]
+	if err := apply(key); err != nil {
+		return err
+	}
+	s.step(func(c *core.Core, now time.Time) { c.KeysChanged(now, change) })
+	return nil
+}
 
 // save writes Config.KeyringFile, if there is one.
 func (k *KeyManager) save(ring *memberlist.Keyring) error {
@@ -122,7 +139,7 @@ func (k *KeyManager) save(ring *memberlist.Keyring) error {
 	return err
 }
 
-// whyUnsaved returns notSaved and the cause if the last save has failed and the file still lacks the keys of ring, or else "".
+// whyUnsaved returns keyfile.NotSaved and the cause if the last save has failed and the file still lacks the keys of ring, or else "".
 func (k *KeyManager) whyUnsaved(ring *memberlist.Keyring) string {
 	if !k.unsaved {
 		return ""
@@ -131,7 +148,7 @@ func (k *KeyManager) whyUnsaved(ring *memberlist.Keyring) string {
 	if have, _ := keyfile.Read(k.s.live().KeyringFile); slices.EqualFunc(have, keys, bytes.Equal) { // the operator has written it
 		k.unsaved = false
 	} else if err := k.save(ring); err != nil {
-		return notSaved + err.Error()
+		return keyfile.NotSaved + err.Error()
 	}
 	return ""
 }

@@ -20,6 +20,7 @@ type gossip struct {
 	turn       int
 	flood      flood
 	resend     resend
+	keyChanges keyChanges
 }
 
 type queue struct {

@@ -19,7 +19,8 @@ type Request struct {
 	ack, answer []byte // encoded; nil until there is one
 	held        bool   // the replies wait until the member that asks is known
 	reminded    int
-	size        int // of the message
+	size        int        // of the message
+	gossip      *broadcast // nil if the query is not passed on
 }
 
 const (
@@ -66,10 +67,11 @@ func (c *Core) handleQuery(now time.Time, b []byte) error {
 		return nil
 	}
 	kept := bytes.Clone(b)
-	if q.Flags&message.FlagNoBroadcast == 0 {
-		c.enqueue(&c.gossip.queries, kept).Value.expires = now.Add(max(q.Timeout, queryLifeIntervals*c.p.GossipInterval))
-	}
 	r := &Request{Deadline: now.Add(q.Timeout), size: len(b)}
+	if q.Flags&message.FlagNoBroadcast == 0 {
+		r.gossip = c.enqueue(&c.gossip.queries, kept)
+		r.gossip.Value.expires = now.Add(max(q.Timeout, queryLifeIntervals*c.p.GossipInterval))
+	}
 	c.fx.Requests = append(c.fx.Requests, r)
 	return r.Decode(kept) // q borrows from b
 }

@@ -31,6 +31,12 @@ func TestFoundDays(t *testing.T) {
 			7.039s partition n24 for=2m52.961s
 			22.578s kill n3 for=2m37.422s
 			1m19.931s scale n2 for=1m40.069s`,
+		"old key requests arrive after a pause": `cluster nodes=6 seed=9300947 ends=2m defaults=dropin lease=10s messages=serf seeds=first writes=rare
+			7.431s pause n0 for=53.971s
+			8.443s rotate
+			50s rotate
+			57.995s rollout
+			1m10s rotate`,
 		"half of the gossip goes to members that are cut off": `cluster nodes=21 seed=1 ends=90s defaults=dropin lease=10s messages=serf timing=wan
 			5s partition n0 n3 n5 n7 n9 n11 n13 n15 n17 n19 for=85s`,
 	} {
