@@ -7,7 +7,6 @@ import (
 	"os"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,8 +57,8 @@ func TestRandomDays(t *testing.T) {
 		fmt.Print(r.shares)
 		return
 	}
-	var failed atomic.Int64
-	var mu sync.Mutex // guards total
+	var mu sync.Mutex // guards failed and total
+	failed := map[uint64]violations{}
 	total := shares{}
 	seeds := scenario.SeedsFor(*seedFlag, *minutesFlag, *runsFlag, 3)
 	seeds.Run(runtime.GOMAXPROCS(0), func(seed uint64) {
@@ -74,7 +73,9 @@ func TestRandomDays(t *testing.T) {
 		if len(r.violations) == 0 {
 			return
 		}
-		failed.Add(1)
+		mu.Lock()
+		failed[seed] = r.violations
+		mu.Unlock()
 		if *shrinkFlag > 0 {
 			seeds.Failed()
 		}
@@ -83,8 +84,11 @@ func TestRandomDays(t *testing.T) {
 			t.Errorf("seed %d: %s: %s\n%v", seed, rule, text, small)
 		}
 	})
-	t.Logf("%d of %d days have failed, from seed %d on", failed.Load(), seeds.Begun(), seeds.First)
 	fmt.Print(total)
+	t.Logf("%d of %d days have failed, from seed %d on", len(failed), seeds.Begun(), seeds.First)
+	for seed, found := range failed { // again, for a reader who has only the end of the log
+		t.Log("seed", seed, found)
+	}
 	if idle := total.idle(); len(idle) > 0 && seeds.Begun() >= ciDays {
 		t.Errorf("these checks were never in force: %q", idle)
 	}
