@@ -60,7 +60,10 @@ func (w *world) noteJoin(r *replica, members map[string]bool) {
 	}
 	all := w.running()
 	cluster := slices.DeleteFunc(slices.Clone(all), func(old *replica) bool { return old.joined == never })
-	listsOne := slices.ContainsFunc(cluster, func(old *replica) bool { return members[old.name] })
+	listsOne := slices.ContainsFunc(cluster, func(old *replica) bool {
+		mayHaveLostAll := old.host < w.fixedSeeds() && len(cluster) > 1 && w.hadFault(old, w.now()-time.Minute)
+		return members[old.name] && !mayHaveLostAll
+	})
 	seedHasRun := slices.ContainsFunc(all, func(s *replica) bool {
 		since := w.now() - w.limit(30*time.Second, time.Minute)
 		return w.isSeed(s) && s.started <= since && !w.hadFault(s, since-time.Minute)
