@@ -44,7 +44,8 @@ type Options struct {
 	// A member that is suspected repeatedly gets its keys back only after 10 s without a suspicion. This rule starts
 	// when its suspicions, each within 10 s of the last, have lasted 2 s in total. The rule is off while several members,
 	// and more than an eighth of all, were suspect in the last 10 s, because the network is then the likely cause.
-	// The total starts at zero again when one other member alone has raised three suspicions in a row.
+	// The total starts at zero again after three suspicions in a row that look like false positives: at most one
+	// other member is known to have raised them, and each was refuted within about a round trip.
 	KeepSuspects bool
 }
 

@@ -10,34 +10,36 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// evidenceOf turns a letter into evidence: ? is a push/pull, ! a failed probe of this node, + a confirmation,
-// and any other letter an accuser.
+// evidenceOf turns a letter into evidence: ? is a push/pull, ! a failed probe of this node, a small letter an accuser,
+// and a capital one a confirmation.
 func evidenceOf(letter rune) memberlist.Evidence {
 	switch letter {
 	case '?':
 		return memberlist.Evidence{Kind: memberlist.EvidenceHearsay}
 	case '!':
 		return memberlist.Evidence{Kind: memberlist.EvidenceProbeFailed}
-	case '+':
-		return memberlist.Evidence{Kind: memberlist.EvidenceConfirmed}
+	case 'X', 'Y':
+		return memberlist.Evidence{Kind: memberlist.EvidenceConfirmed, From: strings.ToLower(string(letter))}
 	}
 	return memberlist.Evidence{Kind: memberlist.EvidenceAccused, From: string(letter)}
 }
 
 func TestOneAccuserCausesNoLastingRelapse(t *testing.T) {
-	for series, want := range map[string]bool{ // each word is a suspicion of 0.8 s
+	for series, want := range map[string]bool{ // each word is a suspicion of 0.8 s, and of 0.4 s more for each dash
 		"x x x x x":     false,
 		"? ? ? ? ?":     false,
 		"? x ? x ?":     false,
+		"x- x- x- x-":   true,
 		"x y x y x":     true,
 		"!s !s !s !s":   true,
-		"x+ x+ x+ x+":   true,
+		"xY xY xY xY":   true,
+		"?X ?X ?X ?X":   false,
 		"!s y z x x":    true,
 		"!s y z x x x":  false,
 		"x x x x y z y": true,
 	} {
 		var recent suspicions
-		var why memberlist.Explanation
+		why := memberlist.Explanation{RTT: 700 * time.Millisecond}
 		now := time.Unix(1_800_000_000, 0)
 		show := func(state memberlist.NodeStateType, lasts time.Duration) {
 			for range 2 { // a change of another member repeats the state
@@ -47,10 +49,10 @@ func TestOneAccuserCausesNoLastingRelapse(t *testing.T) {
 			now = now.Add(lasts)
 		}
 		for word := range strings.FieldsSeq(series) {
-			for _, letter := range word {
+			for _, letter := range strings.TrimRight(word, "-") {
 				why.Evidence = append(why.Evidence, evidenceOf(letter))
 			}
-			show(memberlist.StateSuspect, 800*time.Millisecond)
+			show(memberlist.StateSuspect, time.Duration(2+strings.Count(word, "-"))*400*time.Millisecond)
 			why.Evidence = append(why.Evidence, memberlist.Evidence{Kind: memberlist.EvidenceRefuted})
 			show(memberlist.StateAlive, 5*time.Second)
 		}
