@@ -178,6 +178,8 @@ func (c *Core) Expire(now time.Time) {
 		switch timer {
 		case &c.gossip.waitCheck:
 			c.checkWaits(now)
+		case &c.gossip.resend.timer:
+			c.resendEvents(now)
 		case &c.sweep:
 			c.freeMemory(now)
 		case &c.search.reconnect:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/rate"
 	"github.com/swimguard/memberlist/internal/swim"
 )
@@ -26,6 +27,7 @@ const (
 type resend struct {
 	events []ownEvent
 	limit  rate.Limiter
+	timer  deadline.Item[any] // runs while events wait for the limit
 }
 
 type ownEvent struct {
@@ -38,7 +40,7 @@ func (r *resend) add(e ownEvent) {
 	r.events = append(r.events[max(0, len(r.events)+1-resendBurst):], e)
 }
 
-// resendEvents follows a new event of this node, and a new suspicion.
+// resendEvents follows a new event of this node, a new suspicion, and the timer.
 func (c *Core) resendEvents(now time.Time) {
 	r := &c.gossip.resend
 	if len(r.events) == 0 || len(c.running) > swim.FewMembers || !c.hasSuspect() {
@@ -51,6 +53,9 @@ func (c *Core) resendEvents(now time.Time) {
 	for len(r.events) > 0 && r.limit.Take(now, resendPause, (resendBurst-1)*resendPause) {
 		c.sendToUnsuspected(r.events[0].msg)
 		r.events = r.events[1:]
+	}
+	if len(r.events) > 0 {
+		c.timers.Set(now, &r.timer, now.Add(resendPause))
 	}
 }
 

@@ -47,3 +47,19 @@ func TestEventsAreResentWhileAMemberIsSuspect(t *testing.T) {
 		}
 	}
 }
+
+func TestEventThatTheLimitDelaysIsResentLater(t *testing.T) {
+	s := newStory()
+	s.p.MaxQueueDepth = 100
+	s.HandleRecord(s.now, &Node{Name: "alive"})
+	s.HandleRecord(s.now, &Node{Name: "suspect", State: swim.Suspect})
+	for range resendBurst + 2 {
+		s.SendEvent(s.now, message.Event{Name: []byte("e")})
+	}
+	for pauses, want := range []int{resendBurst, 1, 1, 0} {
+		s.Expire(s.now.Add(time.Duration(pauses) * resendPause))
+		if sent := len(s.Take().Packets); sent != want {
+			t.Errorf("after %d pauses: %d packets, want %d", pauses, sent, want)
+		}
+	}
+}
