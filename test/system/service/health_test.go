@@ -60,10 +60,7 @@ func (w *world) noteJoin(r *replica, members map[string]bool) {
 	}
 	all := w.running()
 	cluster := slices.DeleteFunc(slices.Clone(all), func(old *replica) bool { return old.joined == never })
-	listsOne := slices.ContainsFunc(cluster, func(old *replica) bool {
-		mayHaveLostAll := old.host < w.fixedSeeds() && len(cluster) > 1 && w.hadFault(old, w.now()-time.Minute)
-		return members[old.name] && !mayHaveLostAll
-	})
+	listsOne := slices.ContainsFunc(cluster, func(old *replica) bool { return members[old.name] && !w.hasLostAll(old, cluster) })
 	seedHasRun := slices.ContainsFunc(all, func(s *replica) bool {
 		since := w.now() - w.limit(30*time.Second, time.Minute)
 		return w.isSeed(s) && s.started <= since && !w.hadFault(s, since-time.Minute)
@@ -71,6 +68,15 @@ func (w *world) noteJoin(r *replica, members map[string]bool) {
 	if len(cluster) == 0 || listsOne || seedHasRun {
 		r.joined = w.now()
 	}
+}
+
+// hasLostAll reports whether a fixed seed with a fault lists none of the other members of the cluster.
+func (w *world) hasLostAll(seed *replica, cluster []*replica) bool {
+	if seed.host >= w.fixedSeeds() || len(cluster) == 1 || !w.hadFault(seed, w.now()-time.Minute) {
+		return false
+	}
+	members := names(seed.list.Members())
+	return !slices.ContainsFunc(cluster, func(r *replica) bool { return r != seed && members[r.name] })
 }
 
 // staysHealthy reports whether a replica was healthy at that time, and has had no fault since.
