@@ -106,13 +106,13 @@ func (s *Serf) answerAboutKeys(q *Query) *message.KeyResponse {
 	return &message.KeyResponse{Result: true}
 }
 
-var errOvertaken = errors.New("a newer key request has arrived first; repeat this request if you still want the change")
+var errOvertaken = errors.New("a newer or concurrent key request has arrived first; repeat this request if you still want the change")
 
 // changeKeys applies a key request to the keyring, unless that would undo a newer request.
 func (s *Serf) changeKeys(q *Query, key []byte, changesNothing bool) error {
-	change := core.KeyChange{Request: q.request, Key: string(key), Primary: q.Name == queryUseKey}
-	overtaken := read(s, func(c *core.Core) bool { return c.IsOvertaken(change) })
+	overtaken := read(s, func(c *core.Core) bool { return c.IsOvertaken(q.request) })
 	if overtaken && !changesNothing {
+		s.step(func(c *core.Core, _ time.Time) { c.TellTime(q.request) })
 		return errOvertaken
 	}
 	ring := s.conf.MemberlistConfig.Keyring
@@ -120,7 +120,7 @@ func (s *Serf) changeKeys(q *Query, key []byte, changesNothing bool) error {
 	if err := apply(key); err != nil {
 		return err
 	}
-	s.step(func(c *core.Core, now time.Time) { c.KeysChanged(now, change) })
+	s.step(func(c *core.Core, now time.Time) { c.KeysChanged(now, q.request) })
 	return nil
 }
 

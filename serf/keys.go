@@ -25,6 +25,7 @@ import (
 // InstallKey cannot return after UseKey, unless you give it the new key by hand. A member with a
 // memberlist.Config.KeySource refuses every request that would change its keys. A member that accepts or
 // sends plaintext sends no request and refuses all, because a non-member could have sent them, or could read them.
+// Make one change at a time, because a member refuses a request that would undo a newer or concurrent one.
 //
 // Each method waits until all members have answered, or for Serf.DefaultQueryTimeout. It fails if a
 // member has refused or was silent. The KeyResponse is never nil, and names these members. After a change its Messages

@@ -42,14 +42,14 @@ func (o *observed) keyLetters() (letters string) {
 func TestLateKeyRequestUndoesNoNewerOne(t *testing.T) {
 	for requests, want := range map[string]string{
 		"2 use b, 3 use c":         "keys cba, refused 0, gossiped 1",
-		"3 use c, 2 use b":         "keys cab, refused 1, gossiped 2",
+		"3 use c, 2 use b":         "keys cab, refused 1, gossiped 1",
 		"3 use c, 3 use b":         "keys cab, refused 1, gossiped 2",
 		"3 use c, 2 use c":         "keys cab, refused 0, gossiped 2",
 		"2 use c, 3 use c":         "keys cab, refused 0, gossiped 2",
 		"3 use d, 2 use b":         "keys bac, refused 0, gossiped 2",
 		"2 install d, 3 remove d":  "keys abc, refused 0, gossiped 1",
-		"3 remove d, 2 install d":  "keys abc, refused 1, gossiped 2",
-		"3 install c, 2 remove c":  "keys abc, refused 1, gossiped 2",
+		"3 remove d, 2 install d":  "keys abc, refused 1, gossiped 1",
+		"3 install c, 2 remove c":  "keys abc, refused 1, gossiped 1",
 		"3 install d, 2 install e": "keys abcde, refused 0, gossiped 2",
 		"2 install d, 3 use d":     "keys dabc, refused 0, gossiped 2",
 		"3 remove c, 2 use b":      "keys ba, refused 0, gossiped 2",
@@ -59,7 +59,7 @@ func TestLateKeyRequestUndoesNoNewerOne(t *testing.T) {
 			o.requestKeys(requests)
 			refused := 0
 			for _, answer := range drain(o.packets) {
-				refused += bytes.Count(answer.Hex, []byte("newer key request"))
+				refused += bytes.Count(answer.Hex, []byte(errOvertaken.Error()))
 			}
 			c.equal(requests, fmt.Sprintf("keys %s, refused %d, gossiped %s", o.keyLetters(), refused, o.Stats()["query_queue"]), want)
 		})

@@ -21,9 +21,9 @@ const InternalQueryPrefix = "_serf_"
 const (
 	queryPing       = InternalQueryPrefix + "ping"
 	queryConflict   = InternalQueryPrefix + "conflict"
-	queryInstallKey = InternalQueryPrefix + "install-key"
-	queryUseKey     = InternalQueryPrefix + "use-key"
-	queryRemoveKey  = InternalQueryPrefix + "remove-key"
+	queryInstallKey = core.InstallKey
+	queryUseKey     = core.UseKey
+	queryRemoveKey  = core.RemoveKey
 	queryListKeys   = InternalQueryPrefix + "list-keys"
 )
 
@@ -86,14 +86,16 @@ func (q *Query) respond(payload []byte) error {
 	}
 	err := memberlist.ErrShutdown
 	fx := s.decide(func(c *core.Core, now time.Time) { err = c.Respond(now, q.request, answer) })
+	defer s.carryOut(&fx)
 	if err != nil {
 		return err
 	}
 	q.answered.Store(true)
-	if len(fx.Packets) > 0 { // the direct one is sent here, because the program may call Shutdown next
-		err, fx.Packets = s.send(fx.Packets[0]), fx.Packets[1:]
+	direct := slices.IndexFunc(fx.Packets, func(p core.Packet) bool { return bytes.Equal(p.Msg, answer) })
+	if direct >= 0 { // it is sent here, because the program may call Shutdown next
+		err = s.send(fx.Packets[direct])
+		fx.Packets = slices.Delete(fx.Packets, direct, direct+1)
 	}
-	s.carryOut(&fx)
 	return err
 }
 

@@ -52,11 +52,11 @@ func (c *Core) handleQuery(now time.Time, b []byte) error {
 	if err := q.Decode(b); err != nil {
 		return err
 	}
-	if q.Flags&message.FlagReminder != 0 {
-		c.handleReminder(&q)
+	if !c.witness(now, &c.queries.clock, q.LTime) {
 		return nil
 	}
-	if !c.witness(now, &c.queries.clock, q.LTime) {
+	if q.Flags&message.FlagReminder != 0 {
+		c.handleReminder(&q)
 		return nil
 	}
 	fresh, _, tooOld := c.queries.add(sighting{time: q.LTime, id: uint64(q.ID)})
@@ -68,12 +68,15 @@ func (c *Core) handleQuery(now time.Time, b []byte) error {
 	}
 	kept := bytes.Clone(b)
 	r := &Request{Deadline: now.Add(q.Timeout), size: len(b)}
-	if q.Flags&message.FlagNoBroadcast == 0 {
+	if err := r.Decode(kept); err != nil { // q borrows from b
+		return err
+	}
+	if q.Flags&message.FlagNoBroadcast == 0 && !c.gossip.keyChanges.haveUndone(r) {
 		r.gossip = c.enqueue(&c.gossip.queries, kept)
 		r.gossip.Value.expires = now.Add(max(q.Timeout, queryLifeIntervals*c.p.GossipInterval))
 	}
 	c.fx.Requests = append(c.fx.Requests, r)
-	return r.Decode(kept) // q borrows from b
+	return nil
 }
 
 // Accept takes a request whose filters match this node, and acks it if it asks for that.
