@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.25.0
 
-require github.com/swimguard/memberlist v0.0.0-20261231084318-8cbe3aa4e1cd
+require github.com/swimguard/memberlist v0.0.0-20261231104249-bb521fdd8b28
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect

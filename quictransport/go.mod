@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/quic-go/quic-go v0.67.0
-	github.com/swimguard/memberlist v0.0.0-20261231084318-8cbe3aa4e1cd
+	github.com/swimguard/memberlist v0.0.0-20261231104249-bb521fdd8b28
 )
 
 require (
