@@ -91,7 +91,7 @@ the context of JoinContext ends. Otherwise the caller waits on.`, (*transportRun
 	{"DialTimeout", `Dialing must end when its timeout is over, or soon after, also if the peer is gone or does not accept. Join waits
 for all its addresses, and would hang at one that does not answer.`, (*transportRun).dialTimeout},
 
-	{"Shutdown", `Shutdown must return while packets arrive and are written, and nothing may arrive afterwards. Writing during and
+	{"Shutdown", `Shutdown must return while packets arrive and are written, and no later packet may arrive. Writing during and
 after Shutdown may fail, but must return and not panic. Otherwise Memberlist.Shutdown hangs, or the program crashes.`, (*transportRun).shutdown},
 
 	{"Cluster", `Three members on this transport must find each other, exchange messages, and notice that one of them has stopped. If
@@ -633,14 +633,19 @@ func (r *transportRun) shutdown() error {
 	if _, err := r.deliver(b, a, payload(100)); err != nil {
 		return err
 	}
-	var enough atomic.Bool
+	early, afterwards := make([]byte, 100), payload(100)
+	var enough, isDown atomic.Bool
 	defer enough.Store(true)
 	var writing []<-chan error
 	for _, from := range []*peer{a, b} {
 		to := map[*peer]*peer{a: b, b: a}[from]
 		writing = append(writing, r.async(func() error {
 			for !enough.Load() {
-				from.write(to, make([]byte, 100))
+				msg := early
+				if isDown.Load() {
+					msg = afterwards
+				}
+				from.write(to, bytes.Clone(msg))
 				time.Sleep(time.Millisecond)
 			}
 			return nil
@@ -650,15 +655,8 @@ func (r *transportRun) shutdown() error {
 	if err := r.shut(a); err != nil {
 		return err
 	}
-	for len(a.PacketCh()) > 0 {
-		<-a.PacketCh()
-	}
-	late := false
-	select {
-	case p := <-a.PacketCh():
-		late = p != nil
-	case <-time.After(mostDelay / 5):
-	}
+	isDown.Store(true)
+	late := a.receives(afterwards, mostDelay) // earlier packets may still wait for a reader, in the channel or before it
 	enough.Store(true)
 	for _, w := range writing {
 		if err := r.drainUntil(b, w); err != nil {
@@ -672,6 +670,23 @@ func (r *transportRun) shutdown() error {
 		return errors.New("a packet arrived after Shutdown had returned")
 	}
 	return nil
+}
+
+// receives reports whether the packet b arrives within the limit. It drops all other packets.
+func (p *peer) receives(b []byte, limit time.Duration) bool {
+	for timeout := time.After(limit); ; {
+		select {
+		case got := <-p.PacketCh():
+			if got == nil {
+				return false
+			}
+			if bytes.Equal(got.Buf, b) {
+				return true
+			}
+		case <-timeout:
+			return false
+		}
+	}
 }
 
 func (r *transportRun) cluster() error {
