@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/driver"
@@ -141,6 +142,15 @@ func (p *program) Broadcasts(room int, lane uint8, seq uint32) [][]byte {
 func (p *program) NotifyMsg(msg []byte) {
 	if d := p.config.Delegate; d != nil {
 		d.NotifyMsg(msg)
+	}
+}
+
+// EndSilence passes a gap between two packets on to a layer, unless the probes are too rare to fill it.
+func (p *program) EndSilence(gap time.Duration) {
+	const silentProbes = 3
+	interval := p.config.ProbeInterval
+	if d, ok := p.config.Delegate.(peek.SilenceListener); ok && interval > 0 && gap > silentProbes*interval {
+		d.EndSilence(peek.Silence(gap))
 	}
 }
 

@@ -38,6 +38,8 @@ var (
 	newKey     = base64.StdEncoding.EncodeToString([]byte("a new key of 16B"))
 )
 
+func encodeKey(key string) string { return base64.StdEncoding.EncodeToString([]byte(key)) }
+
 func errorOf[T any](_ T, err error) error { return err }
 
 // D37, SR46, SR47

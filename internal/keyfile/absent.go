@@ -23,6 +23,12 @@ const NotSaved = "Failed to write keyring file: "
 // Unsaved returns the cause if a member's message is of that kind. An answer of Serf's protocol has no code, only text.
 func Unsaved(message string) (cause string, ok bool) { return strings.CutPrefix(message, NotSaved) }
 
+// Truncated stands in the entry in serf.KeyResponse.Messages for a member whose keys do not fit into one answer.
+const Truncated = "truncated key list response"
+
+// IsTruncated reports whether a member's message says that its list of keys is incomplete.
+func IsTruncated(message string) bool { return strings.Contains(message, Truncated) }
+
 // NotAsked is the entry in serf.KeyResponse.Messages for a member that was absent during a change of keys.
 const NotAsked = "was absent and keeps its old keys; give it the new ones before it returns"
 

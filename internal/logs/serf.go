@@ -49,7 +49,7 @@ var (
 	SerfKeysNotChanged = event(warn, "key request failed",
 		"Failed to {query}: {err}",
 		"A member has asked this node to install, choose or remove a key. The keys have not changed.",
-		"Install a key on all members before it is used, and use another key before it is removed. Make one change at a time.").with("member")
+		"Install a key on all members before it is used, and use another key before it is removed.").with("member")
 	SerfSnapshotFailed = lasting(fault, "snapshot not written",
 		"Failed to write the snapshot {path}: {err}. Writing is tried again; until then a restart may not find the cluster",
 		"The node goes on, and writes the whole file as soon as it can.",

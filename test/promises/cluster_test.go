@@ -67,6 +67,36 @@ func TestUnchangedCommandLineJoins(t *testing.T) {
 	})
 }
 
+// An agent of either kind rotates the key of a mixed cluster.
+func TestKeyRotationBesideARelease(t *testing.T) {
+	t.Parallel()
+	eachRelease(t, func(t *testing.T, release *tree) {
+		t.Parallel()
+		if !release.agentHas(t, "tag") {
+			return // its agents take no key requests
+		}
+		c := &cluster{dir: t.TempDir()}
+		c.flags = func(name string) []string {
+			writeFile(t, c.dir, name+".keys", testKeys[0])
+			return []string{"-key-file", name + ".keys"}
+		}
+		c.add(t, today, "new")
+		c.add(t, release, "old")
+		for i, asker := range c.agents {
+			old, next := testKeys[i], testKeys[i+1]
+			for _, step := range [][2]string{{"install", next}, {"use", next}, {"remove", old}} {
+				asker.call(t, "POST /v1/agent/keys", fmt.Sprintf(`{"action": %q, "key": %q}`, step[0], step[1]))
+			}
+			for _, a := range c.agents {
+				if text := readFile(t, c.dir, a.name+".keys"); strings.Trim(text, "[]\" \n") != next {
+					t.Fatalf("after the rotation by %v, %v has %s", asker, a, text)
+				}
+			}
+		}
+		c.checkPackets(t)
+	})
+}
+
 func (c *cluster) roll(t *testing.T, release *tree) {
 	for i := range clusterSize {
 		c.add(t, release, fmt.Sprint("m", i))

@@ -59,6 +59,9 @@ type Program interface {
 	HasDelegate() bool
 	HasBroadcasts() bool
 
+	// EndSilence precedes the first packet after a gap of more than shortestSilence.
+	EndSilence(gap time.Duration)
+
 	// Broadcasts returns user messages to fill a packet. They belong to the program. It is called inside a life.Call.
 	Broadcasts(room int, lane uint8, seq uint32) [][]byte
 }

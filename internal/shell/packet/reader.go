@@ -60,6 +60,7 @@ type Reader struct {
 	doubted              []*swim.Message // the pings and acks of a doubtful packet
 	nextExpectBroadcasts time.Time       // until then ExpectBroadcasts need not be called again
 	budget               decompressionBudget
+	lastReceived         time.Time // of the last packet from the transport
 }
 
 // present is what a Reader knows of the packet that it is handling.
@@ -158,6 +159,7 @@ func receiveBurst[P channelled](r *Reader, p *P, behind <-chan *P) {
 // take handles a packet. It may leave the packet's messages for flush.
 func (r *Reader) take(p *Packet) {
 	r.begin(p)
+	r.noteGap()
 	switch body, why, err := r.codec.UnwrapPacket(&r.buffers, &r.Opened, p.Buf, r.received); {
 	case err != nil:
 		if why == reason.Decrypt {
@@ -186,6 +188,18 @@ func (r *Reader) begin(p *Packet) {
 	r.room = max(packetExpansion, packetExpansionFactor*len(p.Buf))
 	r.free, r.messages, r.pings = 0, 0, 0
 	r.Opened, r.doubtful = envelope.Opened{}, false
+}
+
+// shortestSilence keeps a busy machine from looking like a frozen one, however short the intervals are.
+const shortestSilence = 5 * time.Second
+
+// noteGap tells the program if the present packet is the first for a long time.
+func (r *Reader) noteGap() {
+	gap := r.received.Sub(r.lastReceived)
+	if gap > shortestSilence && !r.lastReceived.IsZero() {
+		r.program.EndSilence(gap)
+	}
+	r.lastReceived = r.received
 }
 
 // sender returns the source of the present packet as an endpoint. A user message needs none.

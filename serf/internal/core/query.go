@@ -84,7 +84,7 @@ func (c *Core) SendQuery(now time.Time, q message.Query, expected []string) (id 
 	}
 	c.open[a.id], a.timer.Value = a, a
 	c.timers.Set(now, &a.timer, now.Add(a.pause/earlyLooks))
-	c.handleQuery(now, q.Encode())
+	c.handleQuery(now, q.Encode(), 0)
 	c.fx.Gossip = true
 	return a.id, true
 }
