@@ -151,9 +151,12 @@ func (c *client) read(request string, body any) ([]byte, error) {
 		return nil, err
 	}
 	defer answer.Close()
-	data, err := io.ReadAll(io.LimitReader(answer, maxAnswer))
+	data, err := io.ReadAll(io.LimitReader(answer, maxAnswer+1))
 	if err != nil {
 		return nil, c.noAnswer(err)
+	}
+	if len(data) > maxAnswer {
+		return nil, c.notAnAgent("an answer of more than 128 MiB")
 	}
 	return data, nil
 }

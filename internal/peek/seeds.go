@@ -10,6 +10,9 @@ type Seeds interface {
 	// IsOwnAddress reports whether an address from LookupSeeds can lead only to this node.
 	IsOwnAddress(address string) bool
 
+	// IsOnlySeed reports whether the node is alone, and each of its seeds has led to itself.
+	IsOnlySeed() bool
+
 	// LastRefusal returns when a join of a listed address last failed although the transport had not failed to connect.
 	LastRefusal() time.Time
 

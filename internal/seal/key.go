@@ -38,8 +38,9 @@ type RingKey struct {
 	Key                // for version 2
 
 	added      time.Time
-	sealedOld  atomic.Uint64 // in versions 0 and 1
-	sealedNew  atomic.Uint64 // in version 2
+	chosen     atomic.Pointer[time.Time] // see Usage.Chosen
+	sealedOld  atomic.Uint64             // in versions 0 and 1
+	sealedNew  atomic.Uint64             // in version 2
 	opened     atomic.Uint64
 	lastOpened atomic.Int64  // Unix nanoseconds
 	reported   atomic.Uint64 // how many of sealedOld and sealedNew the metric has counted
@@ -64,6 +65,11 @@ func NewRingKey(secret []byte) (*RingKey, error) {
 	return k, nil
 }
 
+func (k *RingKey) noteChosen() {
+	now := time.Now()
+	k.chosen.Store(&now)
+}
+
 // CountOpened counts a packet or frame that k has decrypted.
 func (k *RingKey) CountOpened(now time.Time) {
 	k.lastOpened.Store(now.UnixNano())
@@ -73,6 +79,7 @@ func (k *RingKey) CountOpened(now time.Time) {
 // Usage says how a key was used since it was added.
 type Usage struct {
 	Added          time.Time
+	Chosen         time.Time // by Use, or by a Set that has changed the primary key
 	LastOpened     time.Time // zero if Opened is 0
 	Sealed, Opened uint64
 	SealedOld      uint64 // those of Sealed in versions 0 and 1
@@ -82,6 +89,9 @@ type Usage struct {
 func (k *RingKey) Usage() Usage {
 	u := Usage{Added: k.added, SealedOld: k.sealedOld.Load(), Opened: k.opened.Load()}
 	u.Sealed = u.SealedOld + k.sealedNew.Load()
+	if chosen := k.chosen.Load(); chosen != nil {
+		u.Chosen = *chosen
+	}
 	if u.Opened > 0 {
 		u.LastOpened = time.Unix(0, k.lastOpened.Load())
 	}

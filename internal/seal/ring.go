@@ -47,6 +47,9 @@ func (k *Ring) Set(keys [][]byte) error {
 				return nil, err
 			}
 		}
+		if len(old) > 0 && old[0] != ring[0] {
+			ring[0].noteChosen()
+		}
 		return ring, nil
 	})
 }
@@ -70,6 +73,7 @@ func (k *Ring) Use(key []byte) error {
 			return nil, ErrNotInRing
 		}
 		used := ring[i]
+		used.noteChosen()
 		return slices.Insert(slices.Delete(ring, i, i+1), 0, used), nil
 	})
 }

@@ -17,6 +17,9 @@ func (e *Exchanger) IsOwnAddress(address string) bool {
 	return driver.Get(e.driver, func(s *core.Core) bool { return s.Search().IsOwnAddress(at) })
 }
 
+// IsOnlySeed implements peek.Seeds.
+func (e *Exchanger) IsOnlySeed() bool { return driver.Get(e.driver, (*core.Core).IsOnlySeed) }
+
 // LastRefusal implements peek.Seeds.
 func (e *Exchanger) LastRefusal() time.Time { return e.report.Seeds.LastRefusal() }
 

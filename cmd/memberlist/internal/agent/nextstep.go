@@ -9,6 +9,8 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/swim"
 )
 
 // rotateByFile is the advice for a cluster in which a member takes no key requests.
@@ -26,19 +28,19 @@ func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string)
 		}
 	}
 	byFile := !a.o.takesKeyRequests() || len(locked) > 0
-	switch newest, known := a.newestKey(r); {
+	switch wanted, known := a.wantedKey(r); {
 	case len(unsaved) > 0:
 		return []string{fmt.Sprintf("change no key yet: a restart would bring old keys back on %s. Make the key file writable there, or write the present keys into it.", human.Names(unsaved))}
 	case len(r.Silent) > 0:
 		return []string{fmt.Sprintf("change no key yet: no answer from %s. Such a member is down, or encrypts with a key that this agent lacks.", human.Names(r.Silent))}
-	case all.Members == 1 && (len(r.Lost) > 0 || a.joinFails()):
+	case all.Members == 1 && (len(r.Lost) > 0 || a.awaitsJoin()):
 		return []string{`change no key yet: this agent has no other member. If others run, compare with "keys" there, and give this agent their keys.`}
 	case len(r.Keys) == 1 && len(all.Keys) > 1:
 		return []string{fmt.Sprintf("other members have %s, and this agent does not. Install it here if it is new, or remove it there if it is old.", all.Keys[1].ID)}
 	case len(r.Keys) == 1:
 		lines = []string{"no rotation is under way. To begin one, install a new key on all members."}
 	case known:
-		lines = []string{stepTowards(newest, r, byFile)}
+		lines = []string{stepTowards(wanted, r, byFile)}
 	default:
 		for _, k := range []memberlist.KeyReadiness{r.Keys[0], r.Keys[len(r.Keys)-1]} {
 			lines = append(lines, fmt.Sprintf("if %v is the new key, %s", k.ID, stepTowards(k, r, byFile)))
@@ -53,19 +55,28 @@ func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string)
 	return lines
 }
 
-// joinFails reports whether this agent is alone although it has tried to join.
-func (a *Agent) joinFails() bool { return a.list.Status().JoinError != "" }
+// awaitsJoin reports whether this agent has never had another member, although it has other seeds than itself or has
+// tried to join.
+func (a *Agent) awaitsJoin() bool {
+	node := peek.SeedsOf(a.list)
+	if node.HasJoined() || a.list.NumMembers() > 1 {
+		return false
+	}
+	hasTried := a.hasSeeds() || node.JoinError() != nil
+	return hasTried && !node.IsOnlySeed()
+}
 
-// newestKey returns the key that was added last. known is false if the agent has had all its keys since its start.
-func (a *Agent) newestKey(r *memberlist.Readiness) (newest memberlist.KeyReadiness, known bool) {
+// wantedKey returns the key that was last added or chosen as the primary key, so that the advice follows a rollback.
+// known is false if neither has happened since the agent's start.
+func (a *Agent) wantedKey(r *memberlist.Readiness) (wanted memberlist.KeyReadiness, known bool) {
 	last := a.started
 	for _, u := range a.o.Config.Keyring.Usage() {
 		i := slices.IndexFunc(r.Keys, func(k memberlist.KeyReadiness) bool { return k.ID == u.ID })
-		if i >= 0 && u.Added.After(last) {
-			newest, known, last = r.Keys[i], true, u.Added
+		if touched := swim.MaxTime(u.Added, u.Chosen); i >= 0 && touched.After(last) {
+			wanted, known, last = r.Keys[i], true, touched
 		}
 	}
-	return newest, known
+	return wanted, known
 }
 
 // stepTowards returns the next safe step that makes key the only one. r has at least two keys, and no silent member.

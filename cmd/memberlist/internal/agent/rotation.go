@@ -15,6 +15,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/usertext"
@@ -79,6 +80,10 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 		if !a.o.Config.GossipVerifyIncoming {
 			return nil, httpapi.Errorf(http.StatusConflict, "an agent changes keys only with -plaintext refuse, because a stranger can send or read key requests until then")
 		}
+		if a.awaitsJoin() && !r.Force {
+			return nil, httpapi.Errorf(StatusRefused, "this agent has not joined its seeds, so the change would reach no other member; "+
+				"run it on an agent that has joined, or use -force to change only this agent")
+		}
 		changed, err := a.changeKey(ctx, r)
 		if errors.Is(err, errKeyIsGone) {
 			// A file that could not be written may still have the key. Installing the key in use changes no
@@ -140,7 +145,15 @@ func (all *Keys) count(r *memberlist.Readiness) {
 
 // addOthers adds the keys that only other members have, which pings cannot find.
 func (all *Keys) addOthers(listed *serf.KeyResponse) {
-	maps.Copy(all.Problems, listed.Messages)
+	for name, text := range listed.Messages {
+		if !strings.HasPrefix(text, keyfile.Truncated) {
+			all.Problems[name] = text
+		}
+	}
+	if names := truncatedLists(listed); len(names) > 0 {
+		warning := fmt.Sprintf("not all keys of %s fit into an answer, so a key that this agent lacks may be missing here or counted too low; remove old keys", human.Names(names))
+		all.Warning = strings.TrimPrefix(all.Warning+"; "+warning, "; ")
+	}
 	own := len(all.Keys)
 	for key, n := range listed.Keys {
 		if id := keyID(key); !slices.ContainsFunc(all.Keys, func(k KeyCount) bool { return k.ID == id }) {
@@ -148,6 +161,12 @@ func (all *Keys) addOthers(listed *serf.KeyResponse) {
 		}
 	}
 	slices.SortFunc(all.Keys[own:], func(a, b KeyCount) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// truncatedLists returns the members that have listed only some of their keys.
+func truncatedLists(listed *serf.KeyResponse) []string {
+	names := slices.Sorted(maps.Keys(listed.Messages))
+	return slices.DeleteFunc(names, func(name string) bool { return !keyfile.IsTruncated(listed.Messages[name]) })
 }
 
 var (
@@ -198,11 +217,19 @@ func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
 	if err == nil {
 		return base64.StdEncoding.EncodeToString(secret), nil
 	}
+	for _, own := range a.o.Config.Keyring.GetKeys() {
+		if key := base64.StdEncoding.EncodeToString(own); keyID(key) == r.Key {
+			return key, nil
+		}
+	}
 	listed, incomplete := a.node.KeyManager().ListKeysContext(ctx, nil)
 	for key := range listed.Keys {
 		if keyID(key) == r.Key {
 			return key, nil
 		}
+	}
+	if names := truncatedLists(listed); len(names) > 0 && keyIDForm.MatchString(r.Key) {
+		return "", httpapi.Errorf(StatusRefused, "this agent has no key with this id, and not all keys of %s fit into an answer; give the key itself", human.Names(names))
 	}
 	if r.Action == "remove" && incomplete == nil && keyIDForm.MatchString(r.Key) {
 		return "", errKeyIsGone
