@@ -156,7 +156,7 @@ func TestChecksSeeBeyondATruncatedList(t *testing.T) {
 		for _, n := range nodes[:2] {
 			c.must(n.conf.MemberlistConfig.Keyring.AddKey([]byte("a new key of 16B")))
 		}
-		c.equal("too early", keys.CheckUseKey(c.Context(), newKey), ErrKeysNotReady.Error()+": n2 lacks it")
+		c.equal("too early", keys.CheckUseKey(c.Context(), newKey), ErrKeysNotReady.Error()+": n2 has not shown that it has it")
 		c.must(errorOf(keys.InstallKey(newKey)))
 		c.must(keys.CheckUseKey(c.Context(), newKey))
 

@@ -14,7 +14,7 @@ import (
 )
 
 func TestKeysChangesNothingOnAnAgentThatHasNotJoined(t *testing.T) {
-	for _, seeds := range []string{"-join=10.0.0.99", "-join=10.0.0.99,10.0.0.6", "-join=file:missing"} {
+	for _, seeds := range []string{"-join=10.0.0.99", "-join=10.0.0.99,10.0.0.6", "-join=file:missing", "-join=10.0.0.6,file:missing"} {
 		withCluster(t, func(t *testing.T, c *cluster) {
 			c.check("leave -agent http://c2", exitOK)
 			before, _ := os.ReadFile("c2.keys")
@@ -52,6 +52,15 @@ func TestKeysAdviceFollowsARollback(t *testing.T) {
 		c.check("keys use 83eea98a", exitOK, "next: remove 8659c6c6")
 		c.check("keys use 8659c6c6", exitOK, "next: remove 83eea98a")
 		c.check("keys -agent http://b1", exitOK, "next: remove 83eea98a")
+	})
+}
+
+func TestKeysReadsAKeyFileWithOneKey(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		os.WriteFile("new.key", []byte("\ufeff# the next key\r\n"+testKeys[1]+" # made today\r\n\r\n"), 0o600)
+		c.check("keys install - < new.key", exitOK, "83eea98a  6 of 6")
+		os.WriteFile("two.keys", []byte(testKeys[0]+"\n"+testKeys[1]+"\n"), 0o600)
+		c.check("keys remove - < two.keys", exitUsage, "2 words or keys; give one key")
 	})
 }
 

@@ -63,7 +63,8 @@ func (a *Agent) awaitsJoin() bool {
 		return false
 	}
 	hasTried := a.hasSeeds() || node.JoinError() != nil
-	return hasTried && !node.IsOnlySeed()
+	mayHaveOthers := !node.IsOnlySeed() || a.reloads.seeds.unreadable.Load() || !node.LastRefusal().IsZero()
+	return hasTried && mayHaveOthers
 }
 
 // wantedKey returns the key that was last added or chosen as the primary key, so that the advice follows a rollback.

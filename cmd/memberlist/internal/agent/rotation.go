@@ -81,8 +81,9 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 			return nil, httpapi.Errorf(http.StatusConflict, "an agent changes keys only with -plaintext refuse, because a stranger can send or read key requests until then")
 		}
 		if a.awaitsJoin() && !r.Force {
-			return nil, httpapi.Errorf(StatusRefused, "this agent has not joined its seeds, so the change would reach no other member; "+
-				"run it on an agent that has joined, or use -force to change only this agent")
+			why := cmp.Or(a.list.Status().JoinError, "no seed has answered yet")
+			return nil, httpapi.Errorf(StatusRefused, "this agent has not joined its seeds (%s), so the change would reach no other member; "+
+				"run it on an agent that has joined, or use -force", why)
 		}
 		changed, err := a.changeKey(ctx, r)
 		if errors.Is(err, errKeyIsGone) {
@@ -213,6 +214,12 @@ func adviceOnRefusal(refusal error, action string) string {
 
 // findKey takes a key or the id of an installed key, and returns the key in base64.
 func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
+	switch items := usertext.Items(usertext.CutComments(r.Key)); { // it may be a whole key file
+	case len(items) == 1:
+		r.Key = items[0].Text
+	case len(items) > 1:
+		return "", badRequest(fmt.Errorf("that is %d words or keys; give one key, or the id of an installed key", len(items)))
+	}
 	secret, err := usertext.ParseKey(r.Key)
 	if err == nil {
 		return base64.StdEncoding.EncodeToString(secret), nil

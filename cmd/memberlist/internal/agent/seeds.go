@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/problem"
@@ -11,7 +12,8 @@ import (
 
 // liveSeeds is -join, which a reload can change.
 type liveSeeds struct {
-	changed chan struct{} // has a value after such a reload
+	changed    chan struct{} // has a value after such a reload
+	unreadable atomic.Bool   // the last call of currentSeeds may have missed addresses
 
 	// These belong to joinLoop.
 	flag  seedsFlag // as at the last call of currentSeeds
@@ -32,6 +34,7 @@ func (a *Agent) hasSeeds() bool { return len(a.current.Load().join) > 0 }
 func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
 	o, s := a.current.Load(), &a.reloads.seeds
 	addrs, err := o.seeds(ctx)
+	s.unreadable.Store(err != nil)
 	if problems := problem.Of(a.list); len(o.join) > 0 && len(addrs) == 0 && a.list.NumMembers() == 1 {
 		problems.Raise("seeds", problem.JoinFailed, "-join gives no address: "+cmp.Or(err, errNoSeeds).Error(), time.Minute)
 	} else {

@@ -79,6 +79,9 @@ func (s *session) changeKey(step keyStep, key string) error {
 
 func (s *session) listKeys() error {
 	reply, err := s.askForKeys(keyListing, "list-keys", nil)
+	if err == nil {
+		s.sayMessages("warning:", reply) // a list may be truncated
+	}
 	rows := byKey(reply.Keys, func(key string, n int) []string { return []string{key, fmt.Sprintf("[%d/%d]", n, reply.NumNodes)} })
 	return s.sayIfDone(err, "\n%s", columns(rows))
 }
