@@ -12,7 +12,7 @@ const (
 // setPace chooses the pace of the outbox, and asks for the acks that the quick pace needs.
 func (c *core) setPace(now time.Time) {
 	needsQuickPace := c.outbox.waiting.all >= c.room && now.Sub(c.outbox.last) < fullPause
-	isQuick := len(c.peers) > 0
+	isQuick := len(c.peers) > 0 && len(c.peers) == len(c.roster.running)-1 // or a slow member could overflow unseen
 	for _, p := range c.peers {
 		isQuick = isQuick && now.Sub(p.confirmed) < quickFor
 		mayAsk := p.hasPackage && p.unanswered == 0 && now.Sub(p.sent) >= quickDigestPause

@@ -1,0 +1,179 @@
+package broadcast_test
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist/broadcast"
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+// The limits of docs/limits.md.
+const (
+	messageExtra = 20 + len("cache-7d4b9c6f58-00000")
+	backlogBytes = 16 << 20
+	backlogExtra = 220 + messageExtra
+	queueBytes   = 4 << 20
+	deliveryTime = 30 * time.Second
+)
+
+// workload is a cluster without faults, and what its members try to send.
+type workload struct {
+	members, senders int           // the first members send
+	distant          int           // so many of the last members have the round trip
+	roundTrip        time.Duration // to all others
+	size, rate       int           // bytes of a message; messages a second in the whole cluster
+	lasts            time.Duration
+	receiveTakes     time.Duration // on the last member
+}
+
+func (w workload) String() string {
+	return fmt.Sprintf("%d members, %d of them %v away; %d send %d a second of %d bytes; the last takes %v for each",
+		w.members, w.distant, w.roundTrip, w.senders, w.rate, w.size, w.receiveTakes)
+}
+
+// receiver counts how often a member has got each message.
+type receiver struct {
+	*broadcast.Bus
+	mu    sync.Mutex
+	times map[uint64]int
+}
+
+type loadedCluster struct {
+	workload
+	t         *testing.T
+	network   *memberlisttest.Network
+	receivers []*receiver
+	accepted  uint64
+
+	mostQueued, mostBacklog int
+}
+
+// namesInCircle returns names in the order in which the members forward. So the last member is as far from the first
+// as can be, and from 11 members on the first one does not send to it.
+func namesInCircle(n int) (names []string) {
+	for i := range n {
+		names = append(names, podName(i))
+	}
+	slices.SortFunc(names, func(a, b string) int {
+		return cmp.Compare(crc32.ChecksumIEEE([]byte(a)), crc32.ChecksumIEEE([]byte(b)))
+	})
+	return names
+}
+
+func startWorkload(t *testing.T, w workload) *loadedCluster {
+	lan := memberlisttest.Faults{Latency: time.Millisecond / 2}
+	c := &loadedCluster{workload: w, t: t, network: memberlisttest.New(memberlisttest.Options{Faults: lan, Inbox: 8192})}
+	t.Cleanup(c.network.Close)
+	names := namesInCircle(w.members)
+	for i, name := range names {
+		r, conf := &receiver{times: map[uint64]int{}}, config(c.network, name)
+		conf.EnableCompression = false
+		var err error
+		r.Bus, err = broadcast.Create(conf, broadcast.Options{Receive: func(_ string, msg []byte) {
+			if i == w.members-1 {
+				time.Sleep(w.receiveTakes)
+			}
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.times[binary.BigEndian.Uint64(msg)]++
+		}})
+		must(t, err)
+		t.Cleanup(func() { r.Memberlist().Shutdown() })
+		_, err = r.Memberlist().Join([]string{"10.0.0.1"})
+		must(t, err)
+		c.receivers = append(c.receivers, r)
+	}
+	for _, name := range names[w.members-w.distant:] {
+		c.network.SetLink(name, memberlisttest.Any, memberlisttest.Faults{Latency: w.roundTrip / 2})
+		c.network.SetLink(memberlisttest.Any, name, memberlisttest.Faults{Latency: w.roundTrip / 2})
+	}
+	time.Sleep(5 * time.Second)
+	return c
+}
+
+// send lets the senders take turns for some time, and returns how many messages were accepted.
+func (c *loadedCluster) send(d time.Duration) (accepted int) {
+	msg, offered := make([]byte, c.size), 0
+	for ms := range int(d.Milliseconds()) {
+		isFull := make([]bool, c.senders)
+		for ; offered < (ms+1)*c.rate/1000; offered++ {
+			if i := offered % c.senders; !isFull[i] {
+				binary.BigEndian.PutUint64(msg, c.accepted)
+				isFull[i] = c.receivers[i].Send(msg) != nil
+				if !isFull[i] {
+					c.accepted++
+					accepted++
+				}
+			}
+		}
+		if ms%100 == 0 {
+			c.sample()
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return accepted
+}
+
+// sample notes the longest queues, and reports whether all messages have reached the members.
+func (c *loadedCluster) sample() (haveArrived bool) {
+	haveArrived = true
+	for _, r := range c.receivers {
+		s := r.Stats()
+		c.mostQueued, c.mostBacklog = max(c.mostQueued, s.Queued), max(c.mostBacklog, s.Backlog)
+		haveArrived = haveArrived && s.Sent+s.Received == c.accepted
+	}
+	return haveArrived
+}
+
+// expectDelivery checks that each member gets each accepted message once, and that no queue has passed its limit.
+func (c *loadedCluster) expectDelivery() {
+	for end := time.Now().Add(deliveryTime); !c.sample() && time.Now().Before(end); {
+		time.Sleep(100 * time.Millisecond)
+	}
+	time.Sleep(time.Duration(c.receivers[c.members-1].Stats().Backlog+1) * c.receiveTakes)
+	synctest.Wait()
+	backlog := c.mostBacklog * (c.size + backlogExtra)
+	if c.mostQueued > queueBytes+c.size+messageExtra || backlog > backlogBytes {
+		c.t.Errorf("%v: %d bytes have waited to be sent, and %d for Receive", c.workload, c.mostQueued, backlog)
+	}
+	checked := c.receivers
+	if backlog > backlogBytes*98/100 { // it was full between two samples
+		checked = checked[:c.members-1]
+	}
+	for i, r := range checked {
+		s, once := r.Stats(), uint64(0)
+		for _, n := range r.times {
+			if n == 1 {
+				once++
+			}
+		}
+		if s.Sent+once != c.accepted || s.Missed > 0 || s.NotForwarded > 0 {
+			c.t.Errorf("%v: member %d has got %d of %d messages once; %+v", c.workload, i, once, c.accepted-s.Sent, s)
+			return
+		}
+	}
+}
+
+func runWorkload(t *testing.T, w workload) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startWorkload(t, w)
+		accepted := c.send(w.lasts)
+		c.expectDelivery()
+		t.Logf("%v: %.0f KB a second; %d KB queued", w, float64(accepted*(w.size+messageExtra))/w.lasts.Seconds()/1000, c.mostQueued/1000)
+	})
+}
+
+func TestDistantMemberCausesNoLoss(t *testing.T) {
+	testkit.Long(t)
+	testkit.Heavy(t)
+	runWorkload(t, workload{members: 11, senders: 1, distant: 1, roundTrip: 100 * time.Millisecond, size: 1000, rate: 800, lasts: 20 * time.Second})
+}
