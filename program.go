@@ -145,6 +145,21 @@ func (p *program) NotifyMsg(msg []byte) {
 	}
 }
 
+// TakeMessage offers a user message to the Delegate, if that is a peek.PacketLayer.
+func (p *program) TakeMessage(msg []byte) (held peek.Held, taken bool) {
+	if d, ok := p.config.Delegate.(peek.PacketLayer); ok {
+		return d.TakeMessage(msg)
+	}
+	return 0, false
+}
+
+// Release runs inside a life.Call, like NotifyMsg.
+func (p *program) Release(held peek.Held) {
+	if d, ok := p.config.Delegate.(peek.PacketLayer); ok {
+		d.Release(held)
+	}
+}
+
 // EndSilence passes a gap between two packets on to a layer, unless the probes are too rare to fill it.
 func (p *program) EndSilence(gap time.Duration) {
 	const silentProbes = 3

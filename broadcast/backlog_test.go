@@ -1,11 +1,13 @@
 package broadcast
 
 import (
+	"fmt"
 	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
@@ -44,6 +46,70 @@ func TestFullBacklogCausesMissed(t *testing.T) {
 		c.expect(m, "", "a")
 		if got := m.Stats().Backlog; got != keepBytes/r.cost() {
 			c.t.Errorf("%d messages wait", got)
+		}
+	})
+}
+
+// oneAtATime notes the order of the callbacks, and whether two have overlapped.
+type oneAtATime struct {
+	memberlist.NopDelegate
+	running, overlaps atomic.Int64
+	order             chan string
+}
+
+func (d *oneAtATime) NotifyMsg(msg []byte) {
+	if d.running.Add(1) > 1 {
+		d.overlaps.Add(1)
+	}
+	time.Sleep(20 * time.Millisecond)
+	d.order <- string(msg)
+	d.running.Add(-1)
+}
+
+func TestSlowReceiveKeepsItsPlaceAmongTheCallsOfNotifyMsg(t *testing.T) {
+	const rounds = 20
+	inCluster(t, 1, func(c *cluster) {
+		d := &oneAtATime{order: make(chan string, 2*rounds)}
+		slow, sender := c.create("slow", func(conf *memberlist.Config) { conf.Delegate = d }), c.members[0]
+		slow.options.Receive = func(_ string, msg []byte) { d.NotifyMsg(msg) }
+		c.join(slow)
+		time.Sleep(time.Second)
+		for i := range rounds {
+			c.must(sender.Send(fmt.Append(nil, 2*i)))
+			time.Sleep(5 * time.Millisecond)
+			c.must(sender.Memberlist().SendBestEffort(slow.Memberlist().LocalNode(), fmt.Append(nil, 2*i+1)))
+			time.Sleep(5 * time.Millisecond)
+		}
+		for i := range 2 * rounds {
+			if got := <-d.order; got != fmt.Sprint(i) {
+				c.t.Errorf("call %d has got %s", i, got)
+			}
+		}
+		if d.overlaps.Load() > 0 {
+			c.t.Error("Receive has run beside NotifyMsg")
+		}
+	})
+}
+
+func TestRepairOverTCPReleasesNoHeldMessage(t *testing.T) {
+	inCluster(t, 1, func(c *cluster) {
+		m, from := c.members[0], sender{name: "a"}
+		held := m.enqueue([]*record{{sender: from, payload: []byte("UDP")}}, (*backlog).hold)
+		m.deliver([]*record{{sender: from, payload: []byte("TCP")}})
+		c.expect(m, "a:TCP", "")
+		m.release(held)
+		c.expect(m, "a:UDP", "")
+	})
+}
+
+func TestShutdownFreesTheBacklog(t *testing.T) {
+	inCluster(t, 1, func(c *cluster) {
+		m := c.members[0]
+		m.enqueue([]*record{{sender: sender{name: "a"}}}, (*backlog).hold)
+		c.must(m.Memberlist().Shutdown())
+		c.expect(m, "", "")
+		if n := m.Stats().Backlog; n > 0 {
+			c.t.Errorf("%d messages wait", n)
 		}
 	})
 }

@@ -20,8 +20,8 @@ var ErrQueueFull = errors.New("broadcast: the queue is full")
 // before Create has returned, and at the same time as each other.
 type Options struct {
 	// Receive gets a message of another member, and may keep it. The calls come one at a time, where those of
-	// Delegate.NotifyMsg do. While one blocks, UDP packets wait or are dropped, and their messages are repaired. Messages
-	// that have arrived wait in Stats.Backlog. Beyond 16 MiB, counting 240 bytes and the sender's name with each, they cause Missed.
+	// Delegate.NotifyMsg do. A slow call delays both, but does not slow the senders or the forwarding. Further messages
+	// wait in Stats.Backlog. Beyond 16 MiB, counting 240 bytes and the sender's name with each, they cause Missed.
 	Receive func(from string, msg []byte)
 
 	// Missed says that at least one message of the member from cannot be repaired, usually because this node or the sender was cut
@@ -51,7 +51,7 @@ type Bus struct {
 // Stats are the counters of a Bus. Sent, Received, Repaired, Missed, Refused, Queued and Backlog are also metrics of the node,
 // such as memberlist.broadcast.sent.
 type Stats struct {
-	Sent, Received uint64 // messages
+	Sent, Received uint64 // messages; Received includes those that wait in the Backlog, or found it full
 	Missed         uint64 // calls of Options.Missed, counted even if it is nil
 	Malformed      uint64 // packets that could not be decoded to their end
 	NotForwarded   uint64 // messages of others that found the queue full

@@ -16,6 +16,7 @@ type control struct {
 	verb    uint64
 	overTCP bool          // so the answer must use TCP too
 	uptime  time.Duration // since the sender's Create
+	queued  uint64        // in an ack, the bytes in its sender's outbox; earlier releases send 0
 
 	// A digest has the changes of its sender's history after version from, and up to version to. Its ack repeats both.
 	// An offer has a random token in from, and its sender's last message in to. Its claim repeats the token, and has in
@@ -73,9 +74,9 @@ func (c *control) fill(spans []span, room int) (n int) {
 }
 
 func (c *control) packet() []byte {
-	var flags uint64
+	flags := c.queued << 1
 	if c.overTCP {
-		flags = 1
+		flags |= 1
 	}
 	payload := appendNumbers(nil, c.verb, flags, milliseconds(c.uptime), c.from, c.to)
 	if c.verb == verbOffer {
@@ -95,7 +96,8 @@ func decodeControl(r *record) (c control, ok bool) {
 	if c.verb > verbClaim {
 		return c, true
 	}
-	c.overTCP = in.number()&1 != 0
+	flags := in.number()
+	c.overTCP, c.queued = flags&1 != 0, flags>>1
 	c.uptime = in.duration()
 	c.from = in.number()
 	c.to = in.number()

@@ -3,8 +3,12 @@ package broadcast_test
 import (
 	"cmp"
 	"encoding/binary"
+	"flag"
 	"fmt"
 	"hash/crc32"
+	"math"
+	"math/rand/v2"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -12,16 +16,25 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/broadcast"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
+var (
+	loadSeed  = flag.Uint64("load.seed", 0, "the first seed of TestAcceptedMessagesArriveUnderAnyLoad")
+	loadRuns  = flag.Uint64("load.runs", 0, "how many seeds it runs")
+	loadRates = flag.Bool("load.rates", false, "run TestSimulatedRates")
+	loadLasts = flag.Duration("load.lasts", 4*time.Second, "for how long its members send")
+)
+
 // The limits of docs/limits.md.
 const (
+	highestRate  = 1e6 // bytes a second
 	messageExtra = 20 + len("cache-7d4b9c6f58-00000")
 	backlogBytes = 16 << 20
 	backlogExtra = 220 + messageExtra
-	queueBytes   = 4 << 20
+	queueBytes   = 256 << 10 // for each sender
 	deliveryTime = 30 * time.Second
 )
 
@@ -33,6 +46,24 @@ type workload struct {
 	size, rate       int           // bytes of a message; messages a second in the whole cluster
 	lasts            time.Duration
 	receiveTakes     time.Duration // on the last member
+}
+
+// randomWorkload prefers small clusters, because they take less CPU time.
+func randomWorkload(seed uint64) workload {
+	rng := rand.New(rand.NewPCG(seed, 0))
+	between := func(low, high float64) float64 { return low * math.Pow(high/low, rng.Float64()) }
+	w := workload{members: int(between(2, min(101, between(8, 200)))), size: 8 + rng.IntN(1090), lasts: *loadLasts}
+	if rng.IntN(3) == 0 {
+		w.size = int(between(8, 200))
+	}
+	w.senders = min(w.members, int(between(1, 11)))
+	w.rate = int(between(highestRate/10, highestRate*10)) / (w.size + messageExtra)
+	w.distant = []int{0, 1, 1, w.members / 2, w.members}[rng.IntN(5)]
+	w.roundTrip = time.Duration(1+rng.IntN(300)) * time.Millisecond
+	if rng.IntN(3) == 0 {
+		w.receiveTakes = time.Duration(between(1, 21)) * time.Millisecond
+	}
+	return w
 }
 
 func (w workload) String() string {
@@ -51,6 +82,7 @@ type loadedCluster struct {
 	workload
 	t         *testing.T
 	network   *memberlisttest.Network
+	names     []string
 	receivers []*receiver
 	accepted  uint64
 
@@ -73,8 +105,8 @@ func startWorkload(t *testing.T, w workload) *loadedCluster {
 	lan := memberlisttest.Faults{Latency: time.Millisecond / 2}
 	c := &loadedCluster{workload: w, t: t, network: memberlisttest.New(memberlisttest.Options{Faults: lan, Inbox: 8192})}
 	t.Cleanup(c.network.Close)
-	names := namesInCircle(w.members)
-	for i, name := range names {
+	c.names = namesInCircle(w.members)
+	for i, name := range c.names {
 		r, conf := &receiver{times: map[uint64]int{}}, config(c.network, name)
 		conf.EnableCompression = false
 		var err error
@@ -92,7 +124,7 @@ func startWorkload(t *testing.T, w workload) *loadedCluster {
 		must(t, err)
 		c.receivers = append(c.receivers, r)
 	}
-	for _, name := range names[w.members-w.distant:] {
+	for _, name := range c.names[w.members-w.distant:] {
 		c.network.SetLink(name, memberlisttest.Any, memberlisttest.Faults{Latency: w.roundTrip / 2})
 		c.network.SetLink(memberlisttest.Any, name, memberlisttest.Faults{Latency: w.roundTrip / 2})
 	}
@@ -142,7 +174,8 @@ func (c *loadedCluster) expectDelivery() {
 	time.Sleep(time.Duration(c.receivers[c.members-1].Stats().Backlog+1) * c.receiveTakes)
 	synctest.Wait()
 	backlog := c.mostBacklog * (c.size + backlogExtra)
-	if c.mostQueued > queueBytes+c.size+messageExtra || backlog > backlogBytes {
+	mayQueue := (c.senders + 3) * queueBytes // backpressure adds a little with each hop
+	if c.mostQueued > mayQueue || backlog > backlogBytes {
 		c.t.Errorf("%v: %d bytes have waited to be sent, and %d for Receive", c.workload, c.mostQueued, backlog)
 	}
 	checked := c.receivers
@@ -172,8 +205,79 @@ func runWorkload(t *testing.T, w workload) {
 	})
 }
 
+func TestAcceptedMessagesArriveUnderAnyLoad(t *testing.T) {
+	testkit.Heavy(t)
+	seeds := scenario.SeedsFor(*loadSeed, 0, *loadRuns, testkit.Sample[uint64](t, 8, 1))
+	seeds.Run(runtime.GOMAXPROCS(0), func(seed uint64) {
+		if !t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runWorkload(t, randomWorkload(seed)) }) {
+			t.Log("to repeat: go test ./broadcast -run UnderAnyLoad -load.seed", seed)
+		}
+	})
+}
+
 func TestDistantMemberCausesNoLoss(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	runWorkload(t, workload{members: 11, senders: 1, distant: 1, roundTrip: 100 * time.Millisecond, size: 1000, rate: 800, lasts: 20 * time.Second})
+}
+
+func TestSlowReceiveLosesNothingAndSlowsNoSender(t *testing.T) {
+	testkit.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := startWorkload(t, workload{members: 2, senders: 1, size: 1000, rate: 800, receiveTakes: 10 * time.Millisecond})
+		if accepted := c.send(10 * time.Second); accepted != 8000 {
+			t.Errorf("%d of 8,000 messages were accepted", accepted)
+		}
+		c.expectDelivery()
+	})
+}
+
+func TestFaultyMemberStallsNoOther(t *testing.T) {
+	testkit.Long(t)
+	testkit.Heavy(t)
+	for name, fault := range map[string]func(network *memberlisttest.Network, name string){
+		"frozen": (*memberlisttest.Network).Pause,
+		"lossy": func(network *memberlisttest.Network, name string) {
+			network.SetLink(name, memberlisttest.Any, memberlisttest.Faults{Loss: 0.5})
+			network.SetLink(memberlisttest.Any, name, memberlisttest.Faults{Loss: 0.5})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := startWorkload(t, workload{members: 12, senders: 1, size: 1000, rate: 1000})
+				c.send(time.Second)
+				fault(c.network, c.names[11])
+				if accepted := c.send(6 * time.Second); accepted < 6*190 {
+					t.Errorf("%d messages were accepted in 6 s", accepted)
+				}
+				c.receivers, c.members = c.receivers[:11], 11
+				c.expectDelivery()
+			})
+		})
+	}
+}
+
+// TestSimulatedRates measures for docs/measurements.md.
+func TestSimulatedRates(t *testing.T) {
+	if !*loadRates {
+		t.Skip("needs -load.rates")
+	}
+	fmt.Println("| members | round trip of one | senders | offered | accepted | longest queue |\n|--:|--:|--:|--:|--:|--:|")
+	for _, members := range []int{8, 11, 64} {
+		for _, w := range []workload{
+			{senders: 1, rate: 1000, roundTrip: time.Millisecond},
+			{senders: 1, rate: 200, roundTrip: 100 * time.Millisecond},
+			{senders: 8, rate: 10000, roundTrip: 100 * time.Millisecond},
+		} {
+			w.members, w.distant, w.size, w.lasts = members, 1, 1000, 10*time.Second
+			synctest.Test(t, func(t *testing.T) {
+				c := startWorkload(t, w)
+				c.send(w.lasts / 2) // until the queues are full
+				accepted := c.send(w.lasts)
+				c.expectDelivery()
+				fmt.Printf("| %d | %d ms | %d | %d | %d | %d KB |\n",
+					members, w.roundTrip.Milliseconds(), w.senders, w.rate, accepted/int(w.lasts.Seconds()), c.mostQueued/1000)
+			})
+		}
+	}
 }

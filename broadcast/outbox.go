@@ -7,17 +7,16 @@ import (
 )
 
 const (
-	// Send is refused from busyBacklog bytes on, which take up to a second, unless fewer than ownRoom of them are this node's.
-	// So the senders that fill the queues are slowed down, and no others. Forwarded messages have more room, because
-	// their senders get no error.
+	// Send is refused from busyBacklog bytes on, which take a second at the normal pace, unless fewer than ownRoom of them are this node's.
+	// So the senders that fill the queues are slowed down, and no others. From fullBacklog on it is always refused, however
+	// many members send. Forwarded messages have more room, because their senders get no error.
 	busyBacklog = 256 << 10
 	ownRoom     = 32 << 10
-	maxBacklog  = 8 * busyBacklog
+	fullBacklog = maxBacklog / 2
+	maxBacklog  = 16 * busyBacklog
 
-	// A full packet may leave every fullPause, or every quickPause while the peers keep up. Others leave at once after a quiet time, up to burst of them, and then
+	// Full packets leave at the pace of the outbox. Others leave at once after a quiet time, up to burst of them, and then
 	// every batchPause, so that steady messages share packets.
-	fullPause  = 5 * time.Millisecond
-	quickPause = time.Millisecond
 	batchPause = 200 * time.Millisecond
 	burst      = 8
 )
@@ -31,7 +30,7 @@ type outbox struct {
 	urgent  uint64    // that many of the first records do not wait for others
 	last    time.Time // of the last packet
 	paid    time.Time // moves on by batchPause with each packet
-	isQuick bool      // see core.setPace
+	pace    pace
 }
 
 // cost counts bytes.
@@ -49,23 +48,19 @@ func (o *outbox) push(now time.Time, r *record, isOwn bool) {
 	o.pushed++
 }
 
-func (o *outbox) refusesOwn() bool { return o.waiting.all >= busyBacklog && o.waiting.own >= ownRoom }
+func (o *outbox) refusesOwn() bool {
+	hasHadItsShare := o.waiting.all >= busyBacklog && o.waiting.own >= ownRoom
+	return hasHadItsShare || o.waiting.all >= fullBacklog
+}
 
 func (o *outbox) taken() uint64 { return o.pushed - uint64(len(o.records)) }
 
 // hurry lets the records that wait leave as soon as full packets would.
 func (o *outbox) hurry() { o.urgent = o.pushed }
 
-func (o *outbox) pause() time.Duration {
-	if o.isQuick {
-		return quickPause
-	}
-	return fullPause
-}
-
 // due returns when the next packet may leave, if there are records.
 func (o *outbox) due(room int) (time.Time, bool) {
-	due := o.last.Add(o.pause())
+	due := o.last.Add(o.pace.pause())
 	mayWait := o.waiting.all < room && o.taken() >= o.urgent
 	if affordable := o.paid.Add(-(burst - 1) * batchPause); mayWait && affordable.After(due) {
 		due = affordable
@@ -83,7 +78,7 @@ func (o *outbox) take(now time.Time, room int) []byte {
 	clear(o.records[:n])
 	o.records, o.costs = o.records[n:], o.costs[n:]
 	// A process that wakes late makes up for the quick packets of one fullPause.
-	o.last = swim.MaxTime(o.last.Add(o.pause()), now.Add(o.pause()-fullPause))
+	o.last = swim.MaxTime(o.last.Add(o.pace.pause()), now.Add(o.pace.pause()-fullPause))
 	if o.last.After(now) {
 		o.last = now
 	}

@@ -28,11 +28,36 @@ func TestPaceIsQuickWhileThePeersKeepUp(t *testing.T) {
 	})
 }
 
+func TestPaceFollowsTheFullestPeer(t *testing.T) {
+	for name, row := range map[string]struct {
+		above uint64 // how many bytes more than this node the first peer has queued
+		later time.Duration
+		want  pace
+	}{
+		"a window":          {above: window, want: quickPace},
+		"more":              {above: window + 1, want: heldPace},
+		"a peer that froze": {above: window + 1, later: reportLasts, want: normalPace},
+	} {
+		c, now := coreThatSent()
+		c.sendDigests(now)
+		for _, p := range c.peers[1:] {
+			c.handleAck(now, fullAck(c, p))
+		}
+		ack := fullAck(c, c.peers[0])
+		ack.queued = uint64(c.outbox.waiting.all) + row.above
+		c.handleAck(now, ack)
+		c.setPace(now.Add(row.later))
+		if c.outbox.pace != row.want {
+			t.Errorf("%s: a pause of %v, want %v", name, c.outbox.pace.pause(), row.want.pause())
+		}
+	}
+}
+
 func TestQuickPaceNeedsARecentAckOfEachPeer(t *testing.T) {
 	c, now := coreThatSent()
 	isQuick := func(at time.Time) bool {
 		c.setPace(at)
-		return c.outbox.isQuick
+		return c.outbox.pace == quickPace
 	}
 	c.sendDigests(now)
 	for _, p := range c.peers {

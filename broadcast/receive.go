@@ -8,6 +8,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
@@ -45,6 +46,19 @@ func wrap(given memberlist.Delegate, b *Bus) memberlist.Delegate {
 	return delegate{given, b}
 }
 
+// TakeMessage implements peek.PacketLayer.
+func (d delegate) TakeMessage(msg []byte) (held peek.Held, taken bool) {
+	records, ours := bytes.CutPrefix(msg, []byte(magic))
+	if !ours || len(records) > 2*maxPacket { // no member sends that much in a packet, and pings would wait for it
+		return 0, false
+	}
+	return d.bus.enqueue(d.bus.handle(records), (*backlog).hold), true
+}
+
+// Release implements peek.PacketLayer.
+func (d delegate) Release(held peek.Held) { d.bus.release(held) }
+
+// NotifyMsg gets the packets of the Bus that TakeMessage has not taken, such as those that come over TCP.
 func (d delegate) NotifyMsg(msg []byte) {
 	records, ours := bytes.CutPrefix(msg, []byte(magic))
 	if !ours {
@@ -66,28 +80,43 @@ func (b *Bus) handle(records []byte) (messages []*record) {
 	return messages
 }
 
-// deliver adds messages to the backlog, and calls Receive until the backlog is empty, unless another goroutine does. So there is one call at a time, and
-// no repair over TCP waits on a goroutine of its own.
+// deliver passes messages to Receive. They overtake those that wait for their turn among the calls of NotifyMsg.
 func (b *Bus) deliver(messages []*record) {
-	if b.options.Receive == nil {
-		return
-	}
-	for waits := b.enqueue(messages); waits && b.takeTurn(); waits = b.enqueue(nil) {
-		b.receiveAll()
-	}
+	b.enqueue(messages, (*backlog).addDue)
+	b.release(0)
 }
 
-// enqueue reports whether any message waits.
-func (b *Bus) enqueue(messages []*record) bool {
+// enqueue adds messages to the backlog, and returns how many have found room.
+func (b *Bus) enqueue(messages []*record, add func(*backlog, *record) bool) (held peek.Held) {
+	if b.options.Receive == nil || len(messages) == 0 {
+		return 0
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, r := range messages {
-		if !b.backlog.push(r) {
+		if add(&b.backlog, r) {
+			held++
+		} else {
 			b.core.history.miss(r.name)
 			wake(b.missed)
 		}
 	}
-	return len(b.backlog.records) > 0
+	return held
+}
+
+// release makes so many of the held messages due, and calls Receive for all that are. If another goroutine is in a call, that one does it. So
+// there is one call at a time, and no repair over TCP waits on a goroutine of its own.
+func (b *Bus) release(held peek.Held) {
+	for isDue := b.makeDue(held); isDue && b.takeTurn(); isDue = b.makeDue(0) {
+		b.receiveAll()
+	}
+}
+
+// makeDue reports whether any message is due.
+func (b *Bus) makeDue(held peek.Held) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.backlog.release(int(held))
 }
 
 func (b *Bus) takeTurn() bool {
@@ -107,7 +136,7 @@ func (b *Bus) receiveAll() {
 	}
 }
 
-// nextMessage returns nil if no message waits, or after Shutdown.
+// nextMessage returns nil if no message is due, or after Shutdown.
 func (b *Bus) nextMessage() *record {
 	b.mu.Lock()
 	defer b.mu.Unlock()

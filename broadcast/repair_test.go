@@ -223,12 +223,16 @@ func TestMemberWithoutUDPHandsItsLastMessagesOver(t *testing.T) {
 	})
 }
 
-func TestMessagesForABlockedReceiveAreRepaired(t *testing.T) {
+func TestMessagesWaitForABlockedReceive(t *testing.T) {
 	testkit.Slow(t)
 	inCluster(t, 3, func(c *cluster) {
-		c.members[0].receiving <- struct{}{}
+		receive, unblocked := c.members[0].options.Receive, make(chan struct{})
+		c.members[0].options.Receive = func(from string, msg []byte) {
+			<-unblocked
+			receive(from, msg)
+		}
 		sent := c.traffic(40*time.Second, c.members[1:]...)
-		<-c.members[0].receiving
+		close(unblocked)
 		time.Sleep(30 * time.Second)
 		c.expectAll(sent, c.members...)
 	})

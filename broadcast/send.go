@@ -104,7 +104,7 @@ func (b *Bus) write(s send) {
 
 // memberLoop follows the events, and ends the other loops after Shutdown.
 func (b *Bus) memberLoop(events iter.Seq2[memberlist.NodeEvent, error]) {
-	defer close(b.ended)
+	defer b.end()
 	for {
 		for e, err := range events {
 			switch {
@@ -123,6 +123,13 @@ func (b *Bus) memberLoop(events iter.Seq2[memberlist.NodeEvent, error]) {
 		members, events = b.list.Subscribe(context.Background()) // the loop has fallen behind
 		b.membersChanged(members...)
 	}
+}
+
+func (b *Bus) end() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.backlog = backlog{}
+	close(b.ended)
 }
 
 func (b *Bus) membersChanged(joined ...*memberlist.Node) {

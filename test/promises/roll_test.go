@@ -23,7 +23,11 @@ func TestBroadcastRollsFromItsFirstRelease(t *testing.T) {
 }
 
 func TestBroadcastRollsFromItsFirstReleaseWithRepair(t *testing.T) {
-	runBeside(t, "2b42d07", "broadcast", "testdata/rollbus", "TestRolloutAndBackWithLoss/names")
+	runBeside(t, "2b42d07", "broadcast", "testdata/rollbus", "TestRolloutAndBackWithLoss/names|TestLoad")
+}
+
+func TestBroadcastRollsFromItsLastReleaseWithoutBackpressure(t *testing.T) {
+	runBeside(t, "cfa407c", "broadcast", "testdata/rollbus", "TestRolloutAndBackWithLoss/new_names|TestLoad")
 }
 
 // runBeside runs tests that have members of two releases in one process, in virtual time. An overlay gives them a

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -28,6 +29,9 @@ type Program interface {
 
 	// NotifyMsg is called inside a life.Call, which may be one for several messages.
 	NotifyMsg(msg []byte)
+
+	// Release is that of peek.PacketLayer, and is called like NotifyMsg.
+	Release(peek.Held)
 }
 
 // Settings read the Config.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
@@ -20,6 +21,7 @@ type messageQueue struct {
 	mu       sync.Mutex // leaf
 	queue    wait.Queue[queuedMessage]
 	bytes    int  // in queue
+	holds    int  // entries of queue that are no message: see Hold
 	active   bool // a messageLoop runs or is about to start
 	stopped  bool
 	dropped  atomic.Uint64
@@ -29,8 +31,12 @@ type messageQueue struct {
 
 type queuedMessage struct {
 	buf   []byte
-	after uint64 // number of the event that must be delivered first
+	after uint64    // number of the event that must be delivered first
+	held  peek.Held // if not 0, the entry stands for calls that a layer holds
 }
+
+// waiting returns the number of messages. q.mu must be held.
+func (q *messageQueue) waiting() int { return q.queue.Len() - q.holds }
 
 // handoffBytes bounds the bytes of the user messages that wait, because compression lets
 // a small packet hold a large message. A message that finds the queue empty may be
@@ -50,34 +56,26 @@ func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
 		q.mu.Unlock()
 		return
 	}
-	if q.queue.Len() == 0 { // the Delegate keeps up, but it cannot make room between messages that come at once
+	if q.waiting() == 0 { // the Delegate keeps up, but it cannot make room between messages that come at once
 		depth = max(depth, messageBatch)
 	}
 	for _, msg := range msgs {
-		if waiting := q.queue.Len(); waiting < depth && (waiting == 0 || q.bytes+len(msg) <= handoffBytes) {
+		if waiting := q.waiting(); waiting < depth && (waiting == 0 || q.bytes+len(msg) <= handoffBytes) {
 			if !given || cap(msg)-len(msg) > handoffSlack {
 				buf := make([]byte, len(msg)) // faster than bytes.Clone
 				copy(buf, msg)
 				msg = buf
 			}
-			q.queue.Push(queuedMessage{slices.Clip(msg), after})
+			q.queue.Push(queuedMessage{buf: slices.Clip(msg), after: after})
 			q.bytes += len(msg)
 			queued++
 		}
 	}
 	q.progress.Push(queued)
-	if b.Startup.Running() && (q.queue.Len() > depth/2 || q.bytes > handoffBytes/2) {
+	if b.Startup.Running() && (q.waiting() > depth/2 || q.bytes > handoffBytes/2) {
 		b.Startup.AllowMessages()
 	}
-	start := queued > 0 && !q.active
-	q.active = q.active || start
-	if start && q.loop == nil {
-		q.loop = b.messageLoop
-	}
-	q.mu.Unlock()
-	if start && b.life.EnterWork() {
-		go q.loop()
-	}
+	b.unlockAndDeliver()
 	if dropped := len(msgs) - queued; dropped > 0 {
 		q.dropped.Add(uint64(dropped))
 		for range dropped {
@@ -87,11 +85,38 @@ func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
 	}
 }
 
+// Hold queues the calls that a peek.PacketLayer holds, in the place of the message that has caused them. They do not
+// count towards Config.HandoffQueueDepth, because the layer bounds them. held must be positive.
+func (b *Inbox) Hold(held peek.Held) {
+	q, after := &b.messages, b.events.progress.Last()
+	q.mu.Lock()
+	if !q.stopped {
+		q.queue.Push(queuedMessage{after: after, held: held})
+		q.holds++
+		q.progress.Push(1)
+	}
+	b.unlockAndDeliver()
+}
+
+// unlockAndDeliver unlocks the queue, and starts a messageLoop if one is needed.
+func (b *Inbox) unlockAndDeliver() {
+	q := &b.messages
+	start := q.queue.Len() > 0 && !q.active
+	q.active = q.active || start
+	if start && q.loop == nil {
+		q.loop = b.messageLoop
+	}
+	q.mu.Unlock()
+	if start && b.life.EnterWork() {
+		go q.loop()
+	}
+}
+
 // WaitingMessages returns how many user messages are in the queue.
 func (b *Inbox) WaitingMessages() int {
 	b.messages.mu.Lock()
 	defer b.messages.mu.Unlock()
-	return b.messages.queue.Len()
+	return b.messages.waiting()
 }
 
 // messageLoop calls NotifyMsg for the messages in the queue, one at a time. Messages
@@ -127,7 +152,11 @@ func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 	b.life.Call("NotifyMsg", "", time.Now(), func() {
 		after, checks := msgs[0].after, b.life.Checks()
 		for len(msgs) > 0 && msgs[0].after == after && b.life.Checks() == checks {
-			if !b.life.Closing() {
+			switch {
+			case b.life.Closing():
+			case msgs[0].held > 0:
+				b.program.Release(msgs[0].held)
+			default:
 				b.program.NotifyMsg(msgs[0].buf)
 			}
 			b.messages.progress.Finish()
@@ -152,6 +181,9 @@ func (q *messageQueue) take(hand *[messageBatch]queuedMessage) int {
 	for i := range n {
 		q.queue.PopInto(&hand[i])
 		q.bytes -= len(hand[i].buf)
+		if hand[i].held > 0 {
+			q.holds--
+		}
 	}
 	q.active = n > 0
 	return n
@@ -161,7 +193,7 @@ func (q *messageQueue) take(hand *[messageBatch]queuedMessage) int {
 func (q *messageQueue) stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.stopped, q.bytes = true, 0
+	q.stopped, q.bytes, q.holds = true, 0, 0
 	q.queue.Clear()
 	q.progress.Stop()
 }

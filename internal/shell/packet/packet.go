@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
@@ -58,6 +59,9 @@ type Program interface {
 	// HasDelegate reports whether the program takes user messages, and HasBroadcasts whether it may give any.
 	HasDelegate() bool
 	HasBroadcasts() bool
+
+	// TakeMessage is that of peek.PacketLayer.
+	TakeMessage(msg []byte) (held peek.Held, taken bool)
 
 	// EndSilence precedes the first packet after a gap of more than shortestSilence.
 	EndSilence(gap time.Duration)

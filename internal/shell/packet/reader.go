@@ -55,6 +55,7 @@ type Reader struct {
 	userMsgs             [][]byte        // for the next flush
 	userSource           net.Addr        // sender of the last one
 	userGiven            bool            // each is the whole of a packet from the channel, and needs no copy
+	userAlone            bool            // each was the only one in its packet
 	given                bool            // the packets come from the channel, so their memory belongs to the library
 	lastMsgs             [][]byte        // dead messages, and the pings behind them
 	doubted              []*swim.Message // the pings and acks of a doubtful packet
@@ -223,6 +224,7 @@ func (r *Reader) sender() *swim.Endpoint {
 func (r *Reader) use(body []byte) {
 	if envelope.HasType(body, wire.TypeUser) && !r.doubtful {
 		r.userMsgs, r.userSource, r.userGiven = append(r.userMsgs, body[1:]), r.source, r.given
+		r.userAlone = true
 		r.inbox.Startup.AllowMessages()
 		return
 	}
@@ -237,7 +239,7 @@ func (r *Reader) use(body []byte) {
 	// Members put the newest message first, and programs rely on getting successive messages in
 	// the order in which they were sent.
 	slices.Reverse(r.userMsgs)
-	r.userSource, r.userGiven = r.source, false
+	r.userSource, r.userGiven, r.userAlone = r.source, false, len(r.userMsgs) == 1
 	r.flush()
 	// A member that leaves may say so in a user message, which must come before its
 	// dead message: see wait.Progress. A ping behind a dead message asks whether the dead message is
@@ -442,18 +444,54 @@ func (r *Reader) flush() {
 	if len(r.userMsgs) == 0 {
 		return
 	}
-	if r.program.HasDelegate() {
-		// With a flood there are too many to tell new ones from copies. The hashes come first, because
-		// the Delegate may modify a message as soon as it is queued.
-		fresh := r.inbox.WaitingMessages()+len(r.userMsgs) > 4*recentLen || r.recent.received(r.userMsgs)
-		r.inbox.Messages(r.userMsgs, r.userGiven, driver.SourceEndpoint(r.userSource))
-		// The Delegate may pass new ones on, so it should be asked for broadcasts soon.
-		if fresh && !r.received.Before(r.nextExpectBroadcasts) {
-			r.driver.Step(func(s *core.Core, now time.Time) { r.nextExpectBroadcasts = s.ExpectBroadcasts(now) })
-		}
+	switch {
+	case !r.program.HasDelegate():
+	case r.userAlone:
+		r.offerToLayer(r.userMsgs)
+	default: // a layer's work for all messages of a compound could delay the next ping
+		r.queue(r.userMsgs)
 	}
 	swim.Empty(&r.userMsgs)
 	r.userSource = nil
+}
+
+// offerToLayer queues the user messages that no peek.PacketLayer takes, and in their order what the layer holds.
+func (r *Reader) offerToLayer(msgs [][]byte) {
+	first := 0
+	for i, msg := range msgs {
+		held, taken := r.program.TakeMessage(msg)
+		if !taken {
+			continue
+		}
+		r.queue(msgs[first:i])
+		first = i + 1
+		if held > 0 {
+			r.inbox.Hold(held)
+			r.expectBroadcasts()
+		}
+	}
+	r.queue(msgs[first:])
+}
+
+// queue passes user messages on to NotifyMsg.
+func (r *Reader) queue(msgs [][]byte) {
+	if len(msgs) == 0 {
+		return
+	}
+	// With a flood there are too many to tell new ones from copies. The hashes come first, because
+	// the Delegate may modify a message as soon as it is queued.
+	fresh := r.inbox.WaitingMessages()+len(msgs) > 4*recentLen || r.recent.received(msgs)
+	r.inbox.Messages(msgs, r.userGiven, driver.SourceEndpoint(r.userSource))
+	if fresh {
+		r.expectBroadcasts()
+	}
+}
+
+// expectBroadcasts follows a new user message. The Delegate may pass that on, so it should be asked for broadcasts soon.
+func (r *Reader) expectBroadcasts() {
+	if !r.received.Before(r.nextExpectBroadcasts) {
+		r.driver.Step(func(s *core.Core, now time.Time) { r.nextExpectBroadcasts = s.ExpectBroadcasts(now) })
+	}
 }
 
 // step handles the batch.

@@ -169,3 +169,37 @@ func TestRolloutAndBackWithLoss(t *testing.T) {
 		})
 	}
 }
+
+// An old member sends as much as its release accepts, and then a new one sends as much.
+func TestLoadOfTheReleaseIsCarriedInAMixedCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{T: t, network: memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond}})}
+		t.Cleanup(c.network.Close)
+		for i := range 11 {
+			c.start(fmt.Sprint("m", i), i%2 == 0)
+		}
+		send := func(from *member, tries int) (accepted int) {
+			for i := range tries {
+				text := fmt.Sprintf("%s %0990d", from.name, i)
+				if from.Send([]byte(text)) == nil {
+					accepted++
+					for _, m := range c.members {
+						if m != from {
+							m.want = append(m.want, text)
+						}
+					}
+				}
+				time.Sleep(4 * time.Second / time.Duration(tries))
+			}
+			time.Sleep(30 * time.Second)
+			return accepted
+		}
+		byOld := send(c.members[0], 3200)
+		if byNew := send(c.members[1], byOld); byOld < 800 || byNew < byOld {
+			t.Errorf("the old member has sent %d messages in 4 s, and the new one %d", byOld, byNew)
+		}
+		for _, m := range c.members {
+			c.verify(m)
+		}
+	})
+}
