@@ -25,7 +25,7 @@ var (
 	loadSeed  = flag.Uint64("load.seed", 0, "the first seed of TestAcceptedMessagesArriveUnderAnyLoad")
 	loadRuns  = flag.Uint64("load.runs", 0, "how many seeds it runs")
 	loadRates = flag.Bool("load.rates", false, "run TestSimulatedRates")
-	loadLasts = flag.Duration("load.lasts", 4*time.Second, "for how long its members send")
+	loadWork  = flag.Int("load.work", 40, "how many MB its members receive in all, at most, which bounds the CPU time of a seed")
 )
 
 // The limits of docs/limits.md.
@@ -45,6 +45,7 @@ type workload struct {
 	roundTrip        time.Duration // to all others
 	size, rate       int           // bytes of a message; messages a second in the whole cluster
 	lasts            time.Duration
+	most             int           // messages; 0 is no limit
 	receiveTakes     time.Duration // on the last member
 }
 
@@ -52,10 +53,11 @@ type workload struct {
 func randomWorkload(seed uint64) workload {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	between := func(low, high float64) float64 { return low * math.Pow(high/low, rng.Float64()) }
-	w := workload{members: int(between(2, min(101, between(8, 200)))), size: 8 + rng.IntN(1090), lasts: *loadLasts}
+	w := workload{members: int(between(2, min(101, between(8, 200)))), size: 8 + rng.IntN(1090), lasts: 4 * time.Second}
 	if rng.IntN(3) == 0 {
 		w.size = int(between(8, 200))
 	}
+	w.most = *loadWork * 1e6 / w.members / (w.size + 100)
 	w.senders = min(w.members, int(between(1, 11)))
 	w.rate = int(between(highestRate/10, highestRate*10)) / (w.size + messageExtra)
 	w.distant = []int{0, 1, 1, w.members / 2, w.members}[rng.IntN(5)]
@@ -136,6 +138,9 @@ func startWorkload(t *testing.T, w workload) *loadedCluster {
 func (c *loadedCluster) send(d time.Duration) (accepted int) {
 	msg, offered := make([]byte, c.size), 0
 	for ms := range int(d.Milliseconds()) {
+		if c.most > 0 && accepted >= c.most {
+			break
+		}
 		isFull := make([]bool, c.senders)
 		for ; offered < (ms+1)*c.rate/1000; offered++ {
 			if i := offered % c.senders; !isFull[i] {
@@ -201,7 +206,7 @@ func runWorkload(t *testing.T, w workload) {
 		c := startWorkload(t, w)
 		accepted := c.send(w.lasts)
 		c.expectDelivery()
-		t.Logf("%v: %.0f KB a second; %d KB queued", w, float64(accepted*(w.size+messageExtra))/w.lasts.Seconds()/1000, c.mostQueued/1000)
+		t.Logf("%v: %d messages accepted; %d KB queued", w, accepted, c.mostQueued/1000)
 	})
 }
 
