@@ -21,4 +21,23 @@
 //   - No event comes twice or is missing, and Members is what the events add up to.
 //   - No member that is well is reported as gone by one that is well, loses its name, or stays missing from a list.
 //   - Clusters that nobody has joined stay apart, and members with the same seeds end in one cluster.
+//
+// # Before failure detection becomes faster
+//
+// Run these tests in full before a change lets a member be declared dead sooner. Each fails on a false positive.
+// An ordinary test run has only their small forms.
+//
+//	go test ./internal/sim -sim.detect -timeout 2h -v -run NAME
+//
+// The connections in this list are the idle TCP connections for crash detection.
+//
+//   - TestDetectLifeguardGrid: Lifeguard's interval experiment among 128 and 1,000 members. A fifth of the connections
+//     is reset in each round.
+//   - TestDetectFrozenHundredth: a hundredth of 10,000 members freezes for 7 s in each minute. It takes 40 minutes,
+//     and needs GOMEMLIMIT=18GiB.
+//   - TestResetWiresCauseNoFalseDeath: among 64 members, a tenth of the connections is reset each second, with 20 %
+//     loss, 30 % loss, or a one-way cut.
+//   - TestLivingMembersAreNotBuried: among 2 to 32 members, a frozen process, a full accept queue, a firewall that
+//     rejects and resets, and forged crash confirmations.
+//   - TestRollingRestart: each of 128 members restarts in turn, after a kill or Shutdown.
 package sim

@@ -12,7 +12,7 @@ import (
 )
 
 // TestDetectLifeguardGrid and TestDetectFrozenHundredth must pass in full before a change makes
-// suspicions shorter: see testdata/regressions.txt.
+// suspicions shorter: see "Before failure detection becomes faster" in doc.go.
 
 func TestDetectLifeguardGrid(t *testing.T) {
 	testkit.Long(t)

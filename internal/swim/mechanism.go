@@ -38,7 +38,7 @@ const (
 	MechAll = 1<<iota - 1
 )
 
-// Mechanisms returns the names that the mechanisms have in testdata/regressions.txt, in the order of their bits.
+// Mechanisms returns the names that the mechanisms have in experiments and simulations, in the order of their bits.
 func Mechanisms() []string {
 	return []string{
 		"awareness",

@@ -31,6 +31,7 @@ type inquiry struct {
 	doubted  bool        // the last answer lacked the member's key
 }
 
+// inquiryPings is how many pings one doubtful record causes at most. As many follow an ack without the member's key.
 const inquiryPings = 3
 
 // hearsay handles a record of m that m's key has not signed.

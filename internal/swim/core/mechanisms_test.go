@@ -13,8 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// These tests check the limits in testdata/regressions.txt, "Bounds", that no script in testdata/protocol and no scenario
-// checks.
+// These tests check those bounds of the mechanisms that no script in testdata/protocol and no scenario checks.
 
 // crowdedCore returns a core with n other members, which never answer.
 func crowdedCore(n int, change func(*swim.Params)) (*Core, time.Time) {
@@ -246,7 +245,7 @@ func TestEvidenceIsBounded(t *testing.T) {
 		t.Errorf("%d members with evidence, %d in the list, want %d", with, len(s.explained), maxExplained)
 	}
 	if size := unsafe.Sizeof(swim.Evidence{}); size > 72 {
-		t.Errorf("a piece takes %d bytes, more than testdata/regressions.txt says", size)
+		t.Errorf("a piece takes %d bytes, more than the comment of maxExplained says", size)
 	}
 	// A reaped member keeps no evidence.
 	for _, m := range s.table.All() {

@@ -138,6 +138,7 @@ const (
 
 	// maxExplained is how many members may have evidence. Beyond that, the member whose
 	// first piece is the oldest loses its evidence.
+	// A piece takes 72 bytes, so all evidence takes 9.4 MB at most, plus the names in it.
 	maxExplained = 4096
 )
 

@@ -244,6 +244,7 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 	c.countBrokenWire(now, w.member)
 	// After a pause, this node may read a new process's refutation just before it sees the old
 	// process's wire end. That end must raise no alarm.
+	// So a crash within milliseconds after a refutation may be detected only after the suspicion timeout.
 	justRefuted := now.Sub(w.refuted) < c.p.ShortestAckTimeout()/10
 	if how == swim.WireClosed && w.path != swim.PathUnchecked && !w.unproven() && !justRefuted {
 		c.raiseAlarm(now, w.member, true)

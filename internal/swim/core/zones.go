@@ -34,6 +34,7 @@ const (
 
 	// helperTries is how many members this node tries for a helper in a third zone. With three equal zones
 	// it finds none in two of a million probes. More tries would overload a small third zone.
+	// Among n members, one that claims a zone of its own is asked in about 35 of n indirect probes, instead of 3.
 	helperTries = 32
 )
 

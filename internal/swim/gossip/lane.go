@@ -45,7 +45,7 @@ const (
 	// LaneTicks is how often in each GossipInterval the lanes send.
 	LaneTicks = 8
 
-	// The largest window makes 120 packets a second by default.
+	// The largest window makes 120 packets a second by default. So a member gets up to 840 from its seven lanes.
 	firstWindow, largestWindow = 6, 24
 
 	// pingsInWindow is how many pings or acks in a row must be lost to stop a lane.

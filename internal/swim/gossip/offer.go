@@ -29,6 +29,7 @@ const (
 
 	// No request is answered while requestBurst intervals of the budget are used up. Otherwise members that collect offers,
 	// and then ask for everything, would stop all updates for minutes. The answers to one round cost up to 24 intervals by default.
+	// With default settings, such requests delay the next update of this node by 10 s at most.
 	requestBurst = loadBurst + 24
 )
 

@@ -201,6 +201,7 @@ func (h *Health) IsPause(late time.Duration) bool {
 
 // Grace returns how much longer this process waits for an answer if it handles a timer so late. A throttled process is
 // late at each step, although never by a whole pause, and an ack through a helper takes four steps.
+// So the result is four times the delay, and four ProbeTimeouts at most.
 func (h *Health) Grace(late time.Duration) time.Duration {
 	if !h.p.Has(swim.MechPauseCheck) || late <= pauseFloor {
 		return 0

@@ -33,6 +33,6 @@ func TestRoundTripFollowsWhatIsMeasured(t *testing.T) {
 
 func TestRoundTripsAreSmall(t *testing.T) {
 	if size := unsafe.Sizeof(RoundTrip{}); size != 8 {
-		t.Errorf("a round trip takes %d bytes, testdata/regressions.txt says 8", size)
+		t.Errorf("a round trip takes %d bytes, want 8", size)
 	}
 }

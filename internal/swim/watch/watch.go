@@ -19,7 +19,7 @@ const (
 	// most 1,000 pings a second, even if all others watch it.
 	intervalPerMember = time.Millisecond
 
-	maxWatched = 32  // members that one node watches
+	maxWatched = 32  // members that one node watches; each takes about 25 KB
 	maxWatches = 64  // watches of one member at one node
 	watchPings = 128 // pings that wait for an ack: those of 1.28 s at the shortest interval
 )
