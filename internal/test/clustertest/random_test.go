@@ -27,6 +27,7 @@ var (
 	minutesFlag = flag.Float64("cluster.minutes", 0, "how many minutes to run random cases")
 	runsFlag    = flag.Uint64("cluster.runs", 0, "the largest number of random cases to run")
 	caseFlag    = flag.String("cluster.case", "", "run the case with this text, and print all logs")
+	twiceFlag   = flag.Bool("cluster.twice", false, "run each case twice, and require the same checksum; has no effect without internal/tools/replay")
 	verbsFlag   = flag.String("cluster.verbs", "", "only these faults, separated by commas")
 	withoutFlag = flag.String("cluster.without", "", "leave out these faults, settings and words, separated by commas")
 )
@@ -213,9 +214,11 @@ func TestRandomClusters(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := inWorld(t, c, os.Stdout); r.rule != "" {
+		r := inWorld(t, c, os.Stdout)
+		if r.rule != "" {
 			t.Errorf("rule %q: %s", r.rule, r.err)
 		}
+		t.Log("the case has the checksum", r.checksum)
 		return
 	}
 	allowed := slices.Sorted(maps.Keys(verbs))
@@ -233,6 +236,10 @@ func TestRandomClusters(t *testing.T) {
 	seeds.Run(runtime.GOMAXPROCS(0), func(seed uint64) {
 		c := randomCase(seed, allowed)
 		r := inWorld(t, c, io.Discard)
+		t.Log("seed", seed, "has the checksum", r.checksum)
+		if *twiceFlag && testkit.Replays() && inWorld(t, c, io.Discard).checksum != r.checksum {
+			t.Errorf("seed %d: the second run has another checksum", seed)
+		}
 		mu.Lock()
 		total.agreed, total.longest = max(total.agreed, r.agreed), max(total.longest, r.longest)
 		mu.Unlock()
@@ -246,24 +253,22 @@ func TestRandomClusters(t *testing.T) {
 		seeds.Begun(), seeds.First, seeds.First+seeds.Begun()-1, time.Since(began).Seconds(), total.agreed, total.longest)
 }
 
-// explain returns the smallest case that still violates the rule. A case is tried several times, because
-// goroutines do not run in the same order twice.
+// repeat returns the command that runs a case, with all logs.
+func repeat(c *scenario.Case) string {
+	return testkit.ReplayCommand("./internal/test/clustertest", "-run", "TestRandomClusters", "-v", "-cluster.case="+c.String())
+}
+
+// explain returns the smallest case that still violates the rule, and the end of its logs.
 func explain(t *testing.T, c *scenario.Case, r result) string {
 	end := time.Now().Add(time.Minute)
 	small := c.Minimise(func(c *scenario.Case) bool {
-		for range 3 {
-			if time.Now().Before(end) && inWorld(t, c, io.Discard).rule == r.rule {
-				return true
-			}
-		}
-		return false
+		return time.Now().Before(end) && inWorld(t, c, io.Discard).rule == r.rule
 	})
-	for range 5 {
-		var log lines
-		if again := inWorld(t, small, &log); again.rule == r.rule {
-			last := log.text[max(0, len(log.text)-30):]
-			return fmt.Sprintf("after minimising: %s\n\nthe last lines of all logs:\n%s\nThis is the case:\n\n%v", again.err, strings.Join(last, ""), small)
-		}
+	var log lines
+	again := inWorld(t, small, &log)
+	if again.rule != r.rule {
+		return "The smallest case did not fail again. To repeat the whole one:\n" + repeat(c)
 	}
-	return fmt.Sprintf("It did not fail again. This is the case:\n\n%v", small)
+	last := log.text[max(0, len(log.text)-30):]
+	return fmt.Sprintf("after minimising: %s\n\nthe last lines of all logs:\n%s\nTo repeat it:\n%s", again.err, strings.Join(last, ""), repeat(small))
 }

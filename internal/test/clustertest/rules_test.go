@@ -157,6 +157,7 @@ func (w *world) noteAbsence(now time.Time, p, q *process, listed bool) {
 // result is the outcome of a case.
 type result struct {
 	rule, err string        // the first violation of a rule, or empty
+	checksum  string        // of all packets
 	agreed    time.Duration // from the end of the faults
 	longest   time.Duration // the longest time for which a member that was well was missing
 }

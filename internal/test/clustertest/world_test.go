@@ -19,6 +19,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/sim/scenario"
 	"github.com/swimguard/memberlist/internal/sim/simnet"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
@@ -26,6 +27,8 @@ import (
 // scenario.Case. One goroutine lets the faults happen and checks the rules, once a second
 // and at every event. Calls of the library that can wait have goroutines of their own.
 type world struct {
+	trace testkit.Trace
+
 	settings
 	run     *scenario.Case
 	rng     *rand.Rand // used by the goroutine of the faults only
@@ -108,7 +111,7 @@ func newWorld(c *scenario.Case, log io.Writer) *world {
 		processes: map[string]*process{}, running: map[netip.AddrPort]*process{}, addresses: map[*node]netip.AddrPort{}, asked: map[netip.AddrPort]string{},
 		absent: map[[2]*process]time.Time{}, over: make(chan struct{}),
 	}
-	w.network = memberlisttest.New(memberlisttest.Options{Seed: c.Seed, Faults: w.goodLink()})
+	w.network = memberlisttest.New(memberlisttest.Options{Seed: c.Seed, Faults: w.goodLink(), Tap: w.trace.Packet})
 	for i := range c.Nodes {
 		n := &node{i: i, letter: string(rune('A' + i%c.Clusters)), name: "web-" + strconv.Itoa(i/c.Clusters)}
 		w.nodes = append(w.nodes, n)
@@ -435,6 +438,7 @@ func (w *world) close() {
 // inWorld runs a case in a bubble.
 func inWorld(t *testing.T, c *scenario.Case, log io.Writer) (r result) {
 	useDirectory()
+	testkit.SeedSchedule(c.Seed)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(c, log)
 		for _, n := range w.nodes {
@@ -442,6 +446,7 @@ func inWorld(t *testing.T, c *scenario.Case, log io.Writer) (r result) {
 		}
 		r = w.play()
 		w.close()
+		r.checksum = w.trace.String()
 		if w.err != "" {
 			r.rule, r.err = w.rule, w.err
 		}

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // Variable is the environment variable that names the fault that is switched on.
@@ -38,7 +40,7 @@ func Build(t *testing.T, root string, edits []Edit) string {
 		}
 		return path
 	}
-	replace := map[string]string{}
+	replace := replayOverlay(t)
 	for path, source := range apply(t, root, edits) {
 		replace[path] = write(fmt.Sprint(len(replace), "_", filepath.Base(path)), []byte(source))
 	}
@@ -52,6 +54,21 @@ func Build(t *testing.T, root string, edits []Edit) string {
 		t.Fatalf("building with the edits: %v\n%sCorrect the new text of the edit.", err, out)
 	}
 	return program
+}
+
+// replayOverlay returns the files that internal/tools/replay replaces, if it runs this test.
+func replayOverlay(t *testing.T) map[string]string {
+	overlay := struct{ Replace map[string]string }{map[string]string{}}
+	if path := testkit.ReplayOverlay(); path != "" {
+		data, err := os.ReadFile(path)
+		if err == nil {
+			err = json.Unmarshal(data, &overlay)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return overlay.Replace
 }
 
 // apply returns the edited files by their paths, and one more file for each package, which reads Variable.
