@@ -1,3 +1,3 @@
-// Package layout holds the tests that keep the shape of this module: which package may import which, how many
-// fields the central structs may have, that no part holds its holder, and that the protocol stays pure.
+// Package layout holds the tests that keep the shape of this module: which package may import which, that no part
+// holds its holder, and that the protocol stays pure.
 package layout

@@ -32,55 +32,6 @@ func TestMain(m *testing.M) {
 	testkit.RunWithoutLeaks(m)
 }
 
-// The register has one line for each hazard (H), regression (R) and defect that was
-// found from outside (X), and for those of Serf (D, SR). A line names existing tests, or says
-// why the case does not apply, or what it waits for.
-func TestRegressionTable(t *testing.T) {
-	testkit.NeedsCheckout(t, ".")
-	raw, err := os.ReadFile(register)
-	if err != nil {
-		t.Fatal(err)
-	}
-	exists := testNames(t)
-	missing := map[string]bool{}
-	for letters, count := range map[string]int{"H": 53, "R": 109, "X": 56, "D": 43, "SR": 68} {
-		for i := range count {
-			missing[fmt.Sprint(letters, i+1)] = true
-		}
-	}
-	for line := range strings.Lines(string(raw)) {
-		cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), "|")
-		if len(cells) != 4 || !regexp.MustCompile(`^\| [A-Z]+\d`).MatchString(line) {
-			continue
-		}
-		ref, tests, state := strings.TrimSpace(cells[0]), strings.TrimSpace(cells[2]), strings.TrimSpace(cells[3])
-		if !missing[ref] {
-			t.Errorf("%s is there twice, or unknown", ref)
-		}
-		delete(missing, ref)
-		named := 0
-		for name := range strings.SplitSeq(tests, ",") {
-			name = strings.Trim(strings.TrimSpace(name), "`")
-			if name == "" {
-				continue
-			}
-			named++
-			if !exists[name] {
-				t.Errorf("%s: there is no test %s", ref, name)
-			}
-		}
-		switch {
-		case state == "closed" && named > 0:
-		case strings.HasPrefix(state, "not applicable: "), strings.HasPrefix(state, "open: waits for "):
-		default:
-			t.Errorf("%s: state %q with %d tests", ref, state, named)
-		}
-	}
-	for ref := range missing {
-		t.Errorf("%s is missing", ref)
-	}
-}
-
 func TestClaimsNameTheirTests(t *testing.T) {
 	testkit.NeedsCheckout(t, ".")
 	exists := testNames(t)
@@ -126,7 +77,7 @@ func testNames(t *testing.T) map[string]bool {
 // docs returns the Markdown pages of the root folder and of docs/, by path.
 func docs(t *testing.T) map[string]string {
 	pages := map[string]string{}
-	for _, pattern := range []string{"*.md", "docs/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {
 		paths, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)

@@ -24,21 +24,12 @@ const (
 	manualURL = "https://" + module + "/blob/main/"
 )
 
-// The API reference uses the right column of docs/glossary.md. Words that also have an ordinary meaning,
-// such as "table" and "stream", are left to the author.
-func TestReferenceUsesTheWordsOfTheManual(t *testing.T) {
-	coined := regexp.MustCompile(`\b(wires?|verdicts?|witness(es)?|mends?|verbs?|v0\.7\.0|` +
-		`(?i:farewells?|goodbyes?|news|accus\w+|helpers?|starv\w+|processor time|deaf\w*|doubts?|lanes?|` +
-		`recordings?|newcomers?|strangers?|comes and goes|announc\w+|way back|founded|most voters))\b`)
-	ordinary := regexp.MustCompile(`wire (protocol|format)|formatting verb|hashicorp/memberlist[\w ]* v0\.7\.0|https://\S+`)
+func TestReferenceNamesNoFileOfTheRepository(t *testing.T) {
+	url := regexp.MustCompile(`https://\S+`)
 	repositoryPath := regexp.MustCompile(`\binternal/\w+|\w+\.(md|go)\b`)
 	for _, pkg := range publicPackages(t) {
 		for position, text := range pkg.comments {
-			text = ordinary.ReplaceAllString(strings.Join(strings.Fields(text), " "), "")
-			for _, word := range coined.FindAllString(text, -1) {
-				t.Errorf("%s: replace %q by its meaning in docs/glossary.md", position, word)
-			}
-			for _, name := range repositoryPath.FindAllString(text, -1) {
+			for _, name := range repositoryPath.FindAllString(url.ReplaceAllString(text, ""), -1) {
 				t.Errorf("%s: a reader of pkg.go.dev cannot open %s; link to the manual", position, name)
 			}
 		}

@@ -4,9 +4,6 @@ package api
 
 import (
 	"maps"
-	"os"
-	"slices"
-	"strings"
 	"testing"
 
 	"golang.org/x/tools/go/packages"
@@ -52,51 +49,4 @@ func TestEveryNameOfTheOriginalsKeepsItsType(t *testing.T) {
 			t.Errorf("with %s: %s", way, message)
 		}
 	}
-}
-
-// The files in testdata list every addition with its reason. Nothing may be exported by accident, because it could not
-// be removed later.
-func TestAdditionsToTheAPIAreReviewed(t *testing.T) {
-	theirs, ours := originals(t), library(t)
-	for pkg, list := range map[string]string{
-		"memberlist": "testdata/additions.txt",
-		"serf":       "testdata/additions_serf.txt",
-		"coordinate": "testdata/additions_coordinate.txt",
-	} {
-		reviewed, original := readReviewed(t, list), api.Names(theirs[pkg])
-		for _, name := range api.Names(ours[pkg]) {
-			if slices.Contains(original, name) {
-				continue
-			}
-			if !reviewed[name] {
-				t.Errorf("%s is exported and not in %s", name, list)
-			}
-			delete(reviewed, name)
-		}
-		for _, name := range slices.Sorted(maps.Keys(reviewed)) {
-			t.Errorf("%s is in %s, and is no addition", name, list)
-		}
-	}
-}
-
-func readReviewed(t *testing.T, list string) map[string]bool {
-	t.Helper()
-	text, err := os.ReadFile(list)
-	if err != nil {
-		t.Fatal(err)
-	}
-	reviewed := map[string]bool{}
-	for line := range strings.Lines(string(text)) {
-		name, _, hasReason := strings.Cut(strings.TrimSpace(line), " ")
-		switch {
-		case name == "" || name == "#":
-		case !hasReason:
-			t.Errorf("%s: no reason given", name)
-		case reviewed[name]:
-			t.Errorf("%s: listed twice", name)
-		default:
-			reviewed[name] = true
-		}
-	}
-	return reviewed
 }

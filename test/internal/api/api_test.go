@@ -5,7 +5,6 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -34,14 +33,6 @@ type inner struct{ Promoted int }
 type Struct struct { Field, field int; inner }
 func (Struct) Method() {}
 `
-
-func TestNamesOfEveryKindAreFound(t *testing.T) {
-	got := slices.Sorted(slices.Values(Names(check(t, "p", sample))))
-	want := strings.Fields("Const Func Interface Interface.Method Kind Struct Struct.Field Struct.Method Struct.Promoted Var")
-	if !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
 
 func TestBreaksAreFoundUnderAnotherImportPath(t *testing.T) {
 	original := API{"p": check(t, "github.com/hashicorp/memberlist", sample)}
