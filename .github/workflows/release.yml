@@ -1,4 +1,4 @@
-# Publishes the archives and Debian packages of a version. CONTRIBUTING.md has the steps of a release.
+# Publishes the archives and Debian packages of a version. docs/contributing/releasing.md has the steps of a release.
 name: release
 
 on:

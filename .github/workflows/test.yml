@@ -1,4 +1,4 @@
-# The demo and the short tests on three systems, the oldest and the newest Go, four gates of .ci/run, and the image. All other checks are in .ci/run.
+# The demo and the short tests on three systems, the oldest and the newest Go, each gate of .ci/run, and the image.
 name: test
 
 on:
@@ -61,22 +61,40 @@ jobs:
             go test -C "$module" -short ./...
           done
 
-  gates:
-    strategy:
-      fail-fast: false
-      matrix:
-        gate: [build, vet, race, promises]
+  list-gates:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 5
+    outputs:
+      gates: ${{ steps.list.outputs.gates }}
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # the gate "promises" builds the released commits
+          persist-credentials: false
+      - id: list
+        run: echo "gates=$(.ci/run list | jq -cnR '[inputs] + ["build"]')" >>"$GITHUB_OUTPUT"
+
+  gates:
+    needs: list-gates
+    strategy:
+      fail-fast: false
+      matrix:
+        gate: ${{ fromJSON(needs.list-gates.outputs.gates) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    env:
+      CHROMIUM: /usr/bin/google-chrome
+      GATES: tools ${{ matrix.gate }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # several gates build the released commits
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
           go-version-file: view/go.mod
-      - run: GATES=${{ matrix.gate }} .ci/run
+      - name: Permit network namespaces without root
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/run
 
   image:
     runs-on: ubuntu-latest
