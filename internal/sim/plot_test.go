@@ -11,9 +11,9 @@ import (
 	"testing"
 )
 
-var plotsFlag = flag.String("sim.plots", "", "write the plots of CONTRIBUTING.md into this directory")
+var plotsFlag = flag.String("sim.plots", "", "write the plots of docs/contributing/testing.md into this directory")
 
-// With -sim.plots, TestSimPlots draws the plots of CONTRIBUTING.md. Otherwise it draws small plots and throws
+// With -sim.plots, TestSimPlots draws the plots of docs/contributing/testing.md. Otherwise it draws small plots and throws
 // them away.
 func TestSimPlots(t *testing.T) {
 	nodes, crashes, seeds := 16, 10, uint64(1)
