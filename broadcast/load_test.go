@@ -267,7 +267,7 @@ func TestSimulatedRates(t *testing.T) {
 	if !*loadRates {
 		t.Skip("needs -load.rates")
 	}
-	fmt.Println("| members | round trip of one | senders | offered | accepted | longest queue |\n|--:|--:|--:|--:|--:|--:|")
+	fmt.Println("| members, round trip, senders × rate | accepted | longest queue |\n|---|--:|--:|")
 	for _, members := range []int{8, 11, 64} {
 		for _, w := range []workload{
 			{senders: 1, rate: 1000, roundTrip: time.Millisecond},
@@ -280,8 +280,8 @@ func TestSimulatedRates(t *testing.T) {
 				c.send(w.lasts / 2) // until the queues are full
 				accepted := c.send(w.lasts)
 				c.expectDelivery()
-				fmt.Printf("| %d | %d ms | %d | %d | %d | %d KB |\n",
-					members, w.roundTrip.Milliseconds(), w.senders, w.rate, accepted/int(w.lasts.Seconds()), c.mostQueued/1000)
+				fmt.Printf("| %d, %d ms, %d × %d | %d | %d KB |\n",
+					members, w.roundTrip.Milliseconds(), w.senders, w.rate/w.senders, accepted/int(w.lasts.Seconds()), c.mostQueued/1000)
 			})
 		}
 	}
