@@ -214,8 +214,9 @@ func TestAcceptedMessagesArriveUnderAnyLoad(t *testing.T) {
 	testkit.Heavy(t)
 	seeds := scenario.SeedsFor(*loadSeed, 0, *loadRuns, testkit.Sample[uint64](t, 8, 1))
 	seeds.Run(runtime.GOMAXPROCS(0), func(seed uint64) {
+		testkit.SeedSchedule(seed)
 		if !t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runWorkload(t, randomWorkload(seed)) }) {
-			t.Log("to repeat: go test ./broadcast -run UnderAnyLoad -load.seed", seed)
+			t.Log("To repeat it:", testkit.ReplayCommand("./broadcast", "-run", "UnderAnyLoad", fmt.Sprint("-load.seed=", seed), fmt.Sprint("-load.work=", *loadWork)))
 		}
 	})
 }

@@ -1,4 +1,5 @@
 # CI runs the same seeds every time. This tries new ones each night. A failure prints the command that repeats it.
+# It also runs the long tests under the race detector, which takes too long for each change.
 name: seeds
 
 on:
@@ -19,7 +20,21 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: view/go.mod
+          go-version: "1.26" # as internal/tools/replay needs
+          check-latest: true
       - run: make sim MINUTES=20
       - if: ${{ !cancelled() }}
-        run: go test ./broadcast -timeout 30m -run UnderAnyLoad -load.runs 100 -load.seed "$(date +%s)"
+        run: go run ./internal/tools/replay ./broadcast -timeout 30m -run UnderAnyLoad -load.runs 100 -load.seed "$(date +%s)"
+
+  long-tests-with-race-detector:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: make race TESTFLAGS='-run . -timeout 1h'

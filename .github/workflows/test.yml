@@ -91,9 +91,13 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: view/go.mod
+          go-version: "1.26" # as internal/tools/replay needs
+          check-latest: true
       - name: Permit network namespaces without root
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Move the pin, as a maintainer does after the merge
+        if: github.event_name == 'pull_request' && matrix.gate == 'release'
+        run: .ci/pin HEAD && git -c user.name=trial -c user.email=trial@example.org commit --all --message trial
       - run: .ci/run
 
   image:

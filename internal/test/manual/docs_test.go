@@ -25,14 +25,14 @@ import (
 
 const register = "testdata/regressions.txt"
 
-func TestMain(m *testing.M) {
-	if err := os.Chdir("../../.."); err != nil {
-		panic(err)
-	}
-	testkit.RunWithoutLeaks(m)
-}
+func TestMain(m *testing.M) { testkit.RunWithoutLeaks(m) }
+
+// goToTop begins each test. In TestMain it would hide the documents from Go's test cache, which would then keep a result
+// after they have changed.
+func goToTop(t *testing.T) { t.Chdir("../../..") }
 
 func TestClaimsNameTheirTests(t *testing.T) {
+	goToTop(t)
 	testkit.NeedsCheckout(t, ".")
 	exists := testNames(t)
 	name := regexp.MustCompile("`((Test|Fuzz)[A-Z][A-Za-z0-9]*(/[a-z_]+)?)`")
@@ -107,6 +107,7 @@ func docsAndRegister(t *testing.T) map[string]string {
 // Every file, folder and heading that a page links to or names exists. A page may name a
 // file without its folder if it names the folder elsewhere.
 func TestDocsPointAtWhatExists(t *testing.T) {
+	goToTop(t)
 	testkit.NeedsCheckout(t, ".")
 	pages := docsAndRegister(t)
 	link := regexp.MustCompile(`\]\(([^):\s]*)\)`)
@@ -158,6 +159,7 @@ func anchors(page string) map[string]bool {
 
 // docs/configuration.md has a row for each field of Config, with its defaults.
 func TestConfigurationPageIsComplete(t *testing.T) {
+	goToTop(t)
 	page, err := os.ReadFile("docs/configuration.md")
 	if err != nil {
 		t.Fatal(err)
@@ -191,6 +193,7 @@ func TestConfigurationPageIsComplete(t *testing.T) {
 
 // X41: documentation tools leave out the fields of an embedded struct, unless its type is exported.
 func TestConfigDocumentationListsAllAdditions(t *testing.T) {
+	goToTop(t)
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[memberlist.Config]()) {
 		if f.Anonymous && !token.IsExported(f.Type.Name()) {
 			t.Errorf("the fields of %v are not in the documentation", f.Type)
@@ -215,6 +218,7 @@ func printedDefault(name string, v reflect.Value) string {
 // The program in the README does what the README says. Two of its processes find each other.
 // When one process gets Ctrl-C, the other prints that the member has left.
 func TestReadmeProgram(t *testing.T) {
+	goToTop(t)
 	testkit.Heavy(t) // the program is built without the race detector
 	if runtime.GOOS == "windows" {
 		t.Skip("a test cannot press Ctrl-C for another process on Windows")
@@ -279,6 +283,7 @@ func launch(t *testing.T, binary string, args ...string) (program *exec.Cmd, say
 
 // The snippets of docs/scale.md are parts of examples that run.
 func TestScalePageQuotesExamples(t *testing.T) {
+	goToTop(t)
 	source, err := os.ReadFile("example_zones_test.go")
 	if err != nil {
 		t.Fatal(err)

@@ -25,6 +25,7 @@ const (
 )
 
 func TestReferenceNamesNoFileOfTheRepository(t *testing.T) {
+	goToTop(t)
 	url := regexp.MustCompile(`https://\S+`)
 	repositoryPath := regexp.MustCompile(`\binternal/\w+|\w+\.(md|go)\b`)
 	for _, pkg := range publicPackages(t) {
@@ -37,6 +38,7 @@ func TestReferenceNamesNoFileOfTheRepository(t *testing.T) {
 }
 
 func TestReferenceLinksResolve(t *testing.T) {
+	goToTop(t)
 	if version.Compare(runtime.Version(), "go1.26") < 0 {
 		t.Skip("links to struct fields need the go/doc of Go 1.26")
 	}

@@ -11,6 +11,7 @@ import (
 
 // The README's table quotes rows of docs/measurements.md, and its first sentences agree with them.
 func TestReadmeFigures(t *testing.T) {
+	goToTop(t)
 	page := docs(t)["docs/measurements.md"]
 	// medians leaves out the longest times, which stand in brackets.
 	medians := func(row string) (ours, theirs string) {

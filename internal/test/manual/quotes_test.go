@@ -14,6 +14,7 @@ import (
 // A generated section that is named after a file, such as "examples/cache/main.go join stop", shows these
 // functions and types of the file. Without names it shows the whole file.
 func TestPagesQuoteTheSource(t *testing.T) {
+	goToTop(t)
 	testkit.NeedsCheckout(t, ".")
 	marker := regexp.MustCompile(`<!-- (\S+\.(?:go|yaml)(?: \w+)*): made by make golden -->`)
 	for page, text := range docs(t) {

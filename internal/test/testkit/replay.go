@@ -3,6 +3,7 @@ package testkit
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 )
 
@@ -42,7 +43,7 @@ func ReplayCommand(args ...string) string {
 	if !Replays() {
 		return command + " # this run was not replayed, so try REPLAY=1, 2 and so on before it"
 	}
-	return command
+	return fmt.Sprintf("%s # with %s on %s", command, runtime.Version(), runtime.GOARCH)
 }
 
 func shellWord(text string) string {

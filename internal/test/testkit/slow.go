@@ -15,7 +15,7 @@ func Slow(t *testing.T) {
 }
 
 // Long moves a test from make test to make long. CONTRIBUTING.md says which tests call it. Such a
-// test runs only if the flag -run selects it, or under the race detector, where it can use Size or Heavy.
+// test runs only if the flag -run selects it. Under the race detector it can use Size or Heavy.
 //
 // make long finds these tests in the source, so the test function itself must call Long.
 func Long(t *testing.T) {
@@ -44,7 +44,7 @@ func runsWhole(t *testing.T) bool {
 	if !strings.HasSuffix(runtime.FuncForPC(caller).Name(), "."+t.Name()) {
 		t.Fatal("testkit.Long or Sample is called by a helper or a subtest, where make long does not find it")
 	}
-	return RaceEnabled || flag.Lookup("test.run").Value.String() != ""
+	return flag.Lookup("test.run").Value.String() != ""
 }
 
 // Heavy skips a test in make quick and in make race. It is for a slow test whose concurrent code other

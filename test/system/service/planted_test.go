@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/test/unmend"
 )
 
@@ -100,7 +101,8 @@ func TestChecksFindPlantedFaults(t *testing.T) {
 				}
 			}
 			if !found {
-				t.Errorf("the check %q does not fail. Add -runs=%d to list the seeds that find the fault.\n%s", p.check, ciDays, out)
+				again := testkit.ReplayCommand("-C", "test", "./system/service", "-run", t.Name(), "-v", "-unmend", fmt.Sprint("-runs=", ciDays))
+				t.Errorf("%s\nThe check %q does not fail. To list the seeds that find the fault:\n%s", out, p.check, again)
 			}
 		})
 	}
