@@ -213,6 +213,9 @@ func runWorkload(t *testing.T, w workload) {
 func TestAcceptedMessagesArriveUnderAnyLoad(t *testing.T) {
 	testkit.Heavy(t)
 	seeds := scenario.SeedsFor(*loadSeed, 0, *loadRuns, testkit.Sample[uint64](t, 8, 1))
+	if *loadSeed == 0 {
+		seeds.First = 2366 // without backpressure, the forwarders of this seed overflow
+	}
 	seeds.Run(runtime.GOMAXPROCS(0), func(seed uint64) {
 		testkit.SeedSchedule(seed)
 		if !t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runWorkload(t, randomWorkload(seed)) }) {

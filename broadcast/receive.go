@@ -104,8 +104,8 @@ func (b *Bus) enqueue(messages []*record, add func(*backlog, *record) bool) (hel
 	return held
 }
 
-// release makes so many of the held messages due, and calls Receive for all that are. If another goroutine is in a call, that one does it. So
-// there is one call at a time, and no repair over TCP waits on a goroutine of its own.
+// release makes so many of the held messages due, and calls Receive for all that are. If another goroutine is in a
+// call, that one does it. So there is one call at a time, and no repair over TCP waits on a goroutine of its own.
 func (b *Bus) release(held peek.Held) {
 	for isDue := b.makeDue(held); isDue && b.takeTurn(); isDue = b.makeDue(0) {
 		b.receiveAll()
