@@ -10,12 +10,13 @@ import (
 
 func TestWhichRunsAreReplayed(t *testing.T) {
 	for line, want := range map[string]string{
-		"go1.26.8 -v ./ring": "<nil>",
-		"go1.26rc1":          "<nil>",
-		"go1.25.3":           "it needs go1.26, and this is go1.25.3",
-		"go1.27.0":           "it needs go1.26, and this is go1.27.0",
-		"devel":              "it needs go1.26, and this is devel",
-		"go1.26.8 -race":     "the race detector keeps the ordinary scheduler",
+		"go1.26.8 -v ./ring":   "<nil>",
+		"go1.26rc1":            "<nil>",
+		"go1.25.3":             "it needs go1.26, and this is go1.25.3",
+		"go1.27.0":             "it needs go1.26, and this is go1.27.0",
+		"go1.26.8 --race=true": "the race detector keeps the ordinary scheduler",
+		"devel":                "it needs go1.26, and this is devel",
+		"go1.26.8 -race":       "the race detector keeps the ordinary scheduler",
 	} {
 		words := strings.Fields(line)
 		if got := fmt.Sprint(fits(words[0], words[1:])); got != want {
