@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/quic-go/quic-go v0.67.0
-	github.com/swimguard/memberlist v0.0.0-20261231104249-bb521fdd8b28
+	github.com/swimguard/memberlist v0.0.0-20261231195722-574863355cb3
 )
 
 require (

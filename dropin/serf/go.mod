@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.1
 	github.com/hashicorp/logutils v1.0.0
-	github.com/swimguard/memberlist v0.0.0-20261231104249-bb521fdd8b28
+	github.com/swimguard/memberlist v0.0.0-20261231195722-574863355cb3
 )
 
 require (
