@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/hex"
 	"os"
 	"strings"
 	"testing"
@@ -59,6 +60,10 @@ func TestKeysReadsAKeyFileWithOneKey(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		os.WriteFile("new.key", []byte("\ufeff# the next key\r\n"+testKeys[1]+" # made today\r\n\r\n"), 0o600)
 		c.check("keys install - < new.key", exitOK, "83eea98a  6 of 6")
+		wrapped, _ := hex.DecodeString(testKeys[1])
+		text := base64.StdEncoding.EncodeToString(wrapped)
+		os.WriteFile("wrapped.key", []byte(text[:12]+"\n"+text[12:]+"\n"), 0o600)
+		c.check("keys install - < wrapped.key", exitOK, "83eea98a  6 of 6")
 		os.WriteFile("two.keys", []byte(testKeys[0]+"\n"+testKeys[1]+"\n"), 0o600)
 		c.check("keys remove - < two.keys", exitUsage, "2 words or keys; give one key")
 	})

@@ -214,15 +214,16 @@ func adviceOnRefusal(refusal error, action string) string {
 
 // findKey takes a key or the id of an installed key, and returns the key in base64.
 func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
-	switch items := usertext.Items(usertext.CutComments(r.Key)); { // it may be a whole key file
-	case len(items) == 1:
+	items := usertext.Items(usertext.CutComments(r.Key)) // it may be a whole key file
+	if len(items) == 1 {
 		r.Key = items[0].Text
-	case len(items) > 1:
-		return "", badRequest(fmt.Errorf("that is %d words or keys; give one key, or the id of an installed key", len(items)))
 	}
 	secret, err := usertext.ParseKey(r.Key)
 	if err == nil {
 		return base64.StdEncoding.EncodeToString(secret), nil
+	}
+	if len(items) > 1 { // only now, because one key in base64 may have several lines
+		return "", badRequest(fmt.Errorf("that is %d words or keys; give one key, or the id of an installed key", len(items)))
 	}
 	for _, own := range a.o.Config.Keyring.GetKeys() {
 		if key := base64.StdEncoding.EncodeToString(own); keyID(key) == r.Key {
