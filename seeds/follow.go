@@ -11,6 +11,7 @@ import (
 	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -20,9 +21,15 @@ const (
 	shortPause = 2 * time.Second
 	usualPause = 13 * time.Second
 
-	// The pauses grow by their length with each crowd of host names, because each needs a look-up. The pause between two
-	// attempts at one address grows with each crowd of members, because all of them try.
+	// The pauses grow by their length with each crowd of host names, because each needs a look-up.
 	crowd = 32
+
+	// joiners is how many members, on average, try a missing address in one usual pause. A frozen node
+	// serves their joins together when it wakes. With fewer, 30 s could pass without any attempt.
+	joiners = 5
+
+	// joinTime is how long it takes to join a distant node, and to tell all members.
+	joinTime = time.Second
 
 	// atOnce is how many addresses are joined together. One of them usually brings the members at all others.
 	atOnce = 8
@@ -47,7 +54,10 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 
 // Follow keeps joining the addresses that source names and that no member of list has. It asks source at once, then
 // every 2 s while the node is alone, and otherwise every 13 to 20 s. It asks less often if source names more than
-// 31 host names, and tries an address less often in a cluster of more than 31 members.
+// 31 host names.
+//
+// A node tries a new address within seconds. If that fails, or if the member at an address is lost, the members take turns:
+// each time, about five of them try it, whatever the size of the cluster. So give all members the same source.
 //
 // Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep other clusters out.
 // When source no longer names an address, the node stops trying it. A source that fails removes nothing,
@@ -59,8 +69,7 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // Follow returns the cause of ctx when that ends, and otherwise ErrLeft or ErrShutdown after it next asks source. Run one
 // Follow for a node, with [All] for several sources.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
-	f := &follower{list: list, source: source, join: list.JoinContext, report: func(error) {}, known: map[string]time.Time{}}
-	f.readiness = readiness{node: peek.SeedsOf(list), began: time.Now()}
+	f := newFollower(list, source)
 	for _, option := range options {
 		option(f)
 	}
@@ -82,13 +91,29 @@ type follower struct {
 	source Source
 	join   func(context.Context, []string) (int, error)
 	report func(error)
+	rng    *rand.Rand
 
 	readiness readiness
 	failure   sourceFailure
 
 	whole  []string             // the last answer of source that had no error
 	listed []string             // that, and the addresses of the last answer since then that had any
-	known  map[string]time.Time // what source has named, and its addresses; when each was last tried since a member had it
+	known  map[string]time.Time // what source has named, and its addresses; when each was last tried, or left to others, since a member had it
+
+	names     int             // how many of listed are host names
+	wasMember map[string]bool // the last round's result of LookupSeeds
+}
+
+func newFollower(list *memberlist.Memberlist, source Source) *follower {
+	return &follower{
+		list:      list,
+		source:    source,
+		join:      list.JoinContext,
+		report:    func(error) {},
+		rng:       rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		readiness: readiness{node: peek.SeedsOf(list), began: time.Now()},
+		known:     map[string]time.Time{},
+	}
 }
 
 // round asks the source, joins some addresses, and returns the time from its beginning to the next round.
@@ -104,13 +129,15 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	} else if len(listed) > 0 {
 		f.listed = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.whole, listed))))
 	}
-	isMember, err := f.list.LookupSeeds(ctx, f.listed)
+	isMember, err := f.lookUp(ctx)
 	if err != nil {
 		return 0, err
 	}
 	f.failure.note(problem.Of(f.list), failure, f.list.NumMembers() <= 1)
 	f.remember(isMember)
-	due := f.due(isMember)
+	f.names = len(slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !isHostName(arg) }))
+	due := f.takeTurns(f.due(isMember))
+	f.wasMember = isMember
 	batch := slices.Concat(due, f.readiness.balancers(f.list.NumMembers(), isMember))
 	batch = batch[:min(len(batch), atOnce)]
 	if len(batch) > 0 {
@@ -127,8 +154,48 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	if untried || f.list.NumMembers() <= 1 {
 		pause = shortPause
 	}
-	names := slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !isHostName(arg) })
-	return pause * time.Duration(1+len(names)/crowd), nil
+	return pause * time.Duration(f.slowdown()), nil
+}
+
+// lookUp returns the result of LookupSeeds. If that has a new address, most nodes wait for some seconds
+// and look again, because one join brings the node there to all members.
+func (f *follower) lookUp(ctx context.Context) (isMember map[string]bool, err error) {
+	isMember, err = f.list.LookupSeeds(ctx, f.listed)
+	delay := swim.Stagger(f.rng, f.list.NumMembers(), joiners, joinTime)
+	if delay == 0 || !f.hasNewAddress(isMember) {
+		return isMember, err
+	}
+	if !wait.Sleep(ctx, delay) {
+		return nil, context.Cause(ctx)
+	}
+	return f.list.LookupSeeds(ctx, f.listed)
+}
+
+func (f *follower) hasNewAddress(isMember map[string]bool) bool {
+	for address, member := range isMember {
+		if _, known := f.known[address]; !known && !member {
+			return true
+		}
+	}
+	return false
+}
+
+// slowdown returns the factor by which host names lengthen the pauses.
+func (f *follower) slowdown() int { return 1 + f.names/crowd }
+
+// takeTurns returns the due addresses that this node tries, and leaves the rest to other members for one pause.
+// A new address is always tried, because the source of no other member may name it.
+func (f *follower) takeTurns(due []string) (own []string) {
+	members := f.list.NumMembers()
+	for _, address := range due {
+		isNew := f.known[address].IsZero() && !f.wasMember[address]
+		if isNew || swim.AmongFirst(f.rng, members, joiners*f.slowdown()) {
+			own = append(own, address)
+		} else {
+			f.known[address] = time.Now()
+		}
+	}
+	return own
 }
 
 // remember brings f.known up to date, and makes the node forget what is no longer listed. A host name that
@@ -162,7 +229,7 @@ func isHostName(address string) bool {
 
 // due returns the addresses that are worth an attempt, those first that have waited longest.
 func (f *follower) due(isMember map[string]bool) []string {
-	rest := usualPause*time.Duration(1+f.list.NumMembers()/crowd) - shortPause // a round may be quicker than the last
+	const rest = usualPause - shortPause // a round may be quicker than the last
 	due := slices.DeleteFunc(slices.Collect(maps.Keys(isMember)), func(address string) bool {
 		return isMember[address] || time.Since(f.known[address]) < rest
 	})
