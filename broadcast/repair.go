@@ -18,6 +18,10 @@ const (
 	// While no answer helps, one request in tcpShare uses TCP, because UDP may be blocked.
 	tcpShare = 4
 
+	// If only its sender has a message, all members lack it at once. About senderDials of them ask the
+	// sender over TCP, and the rest get the message from these.
+	senderDials = 8
+
 	// An answer has maxAnswer packets. All answers together have one in each answerPause, or answerBurst at once.
 	maxAnswer   = 32
 	answerPause = 2 * time.Millisecond
@@ -45,6 +49,9 @@ func (c *core) sendRequests(now time.Time) {
 		from := source{anyPeer, s.requests%tcpShare == tcpShare-1}
 		// A random peer usually has the message, and spreads the load. But perhaps only its sender or one member has it.
 		candidates := [...]string{"", s.name, s.witness}
+		if from.overTCP && c.random(max(1, len(c.roster.running))) >= senderDials {
+			candidates = [...]string{"", "", s.witness}
+		}
 		if n := c.roster.find(now, candidates[s.requests%len(candidates)]); n != nil && len(wanted) < maxRequests-2 {
 			from.node = n
 		}
