@@ -1,8 +1,10 @@
 package wire
 
 import (
+	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 )
 
 // Compression algorithms: the Algo of Compressed.
@@ -23,8 +25,13 @@ func AppendCompressed(dst, src []byte) []byte {
 func AppendCompressedPieces(dst []byte, size int, pieces iter.Seq[[]byte]) []byte {
 	dst, start := beginCompressed(dst, AlgoLZW)
 	e := beginLZW(dst, size)
+	done := 0
 	for piece := range pieces {
-		e.write(piece)
+		for part := range slices.Chunk(piece, lzwPart) {
+			e.reserve(done, size-done)
+			e.write(part)
+			done += len(part)
+		}
 	}
 	return endCompressed(e.end(), start)
 }
@@ -72,6 +79,19 @@ const TooShort = 24
 // MayShrink reports whether it is worth trying to compress msg. A ping repeats so little of itself that it needs long names for that.
 func MayShrink(msg []byte) bool {
 	return len(msg) > TooShort && (Type(msg[0]) != TypePing || len(msg) > 128)
+}
+
+// DecompressedLen returns how many bytes Decompress needs for m, without decompressing it. The
+// result is above MaxDecompressed if m is too large. Decompress may still find m malformed.
+func DecompressedLen(m *Compressed) int {
+	switch m.Algo {
+	case AlgoLZW:
+		return measureLZW(m.Buf)
+	case AlgoSnappy:
+		announced, _ := binary.Uvarint(m.Buf)
+		return int(min(announced, snappyMaxGrowth*uint64(len(m.Buf)), MaxDecompressed+1))
+	}
+	return 0
 }
 
 // Decompress appends the decompressed message to dst. The message may be empty; the

@@ -58,6 +58,22 @@ func beginLZW(dst []byte, size int) lzwEncoder {
 	return e
 }
 
+// lzwPart is how many bytes are compressed between two calls of reserve.
+const lzwPart = 4 << 10
+
+// reserve makes room for the next part. If the output must grow, it grows for all bytes that are
+// left, at the ratio of those that are done. The steps of append would allocate five times as much.
+func (e *lzwEncoder) reserve(done, left int) {
+	out := e.w.out
+	worst := min(left, lzwPart) * lzwMaxWidth / 8
+	if done == 0 || cap(out)-len(out) >= worst {
+		return
+	}
+	likely := int(int64(left) * int64(len(out)) / int64(done))
+	room := max(likely+likely/16, len(out)/4) + worst
+	e.w.out = append(make([]byte, 0, len(out)+room), out...)
+}
+
 func (e *lzwEncoder) write(src []byte) {
 	if len(src) > 0 && !e.begun {
 		e.begun = true
@@ -220,6 +236,47 @@ func decompressLZW(dst, src []byte, limit int) ([]byte, error) {
 			width++
 		}
 	}
+}
+
+// measureLZW returns how many bytes decompressLZW yields before the end of src or its first
+// error. It stops counting above MaxDecompressed.
+func measureLZW(src []byte) (size int) {
+	starts := lzwStartsPool.Get().(*lzwStarts)
+	defer lzwStartsPool.Put(starts)
+	var acc uint32 // the variables are those of decompressLZW
+	have, width, n := 0, lzwMinWidth, 0
+	for size <= MaxDecompressed {
+		for ; have < width; have += 8 {
+			if len(src) == 0 {
+				return size
+			}
+			acc |= uint32(src[0]) << have
+			src = src[1:]
+		}
+		code := int(acc & (1<<width - 1))
+		acc >>= width
+		have -= width
+
+		if n < len(starts) {
+			starts[n] = uint32(size)
+		}
+		switch {
+		case code < lzwClear:
+			size++
+		case code == lzwClear:
+			width, n = lzwMinWidth, 0
+			continue
+		case code == lzwEnd, code-lzwEnd > n:
+			return size
+		default:
+			size += int(starts[code-lzwEnd]-starts[code-lzwFirst]) + 1
+		}
+		n = min(n+1, len(starts))
+		if lzwEnd+n == 1<<width && width < lzwMaxWidth {
+			width++
+		}
+	}
+	return size
 }
 
 // growLZW returns a copy of out with room for more bytes, and for the bytes that are

@@ -57,6 +57,10 @@ func checkUnLZW(t testing.TB, src []byte, limit int) {
 	if !bytes.Equal(got, append([]byte("before"), want...)) || (err == nil) != (wantErr == nil) {
 		t.Fatalf("%d bytes become %d (%v), the reference's are %d (%v)", len(src), len(got), err, len(want), wantErr)
 	}
+	part, _ := decompressLZW(nil, src, limit)
+	if n := DecompressedLen(&Compressed{Buf: src}); n != len(part) && !errors.Is(err, ErrTooLarge) {
+		t.Fatalf("%d bytes become %d, but %d were measured", len(src), len(part), n)
+	}
 	for _, kind := range []error{ErrTooLarge, io.ErrUnexpectedEOF} {
 		if errors.Is(err, kind) != errors.Is(wantErr, kind) {
 			t.Fatalf("%v, and the reference says %v", err, wantErr)

@@ -30,7 +30,7 @@ const (
 	FrameHeaderLen = 1 + 4
 
 	// Compression shrinks a table to about an eighth, because its names and addresses are alike.
-	TableShrinks = 8
+	tableShrinks = 8
 )
 
 // maxFirstFrame is enough for a ping with two names, even if compression makes it longer.
@@ -140,7 +140,7 @@ func (f *Frames) plaintext(msg Message, compress bool, body, room int) []byte {
 	if !compress {
 		return msg.AppendTo(make([]byte, body, room+msg.Size))
 	}
-	b := f.codec.compressStream(make([]byte, body, room+msg.Size/TableShrinks), msg)
+	b := f.codec.compressStream(make([]byte, body, room+msg.Size/tableShrinks), msg)
 	if len(b)-body > msg.Size && msg.Size > alwaysCompressed {
 		return msg.AppendTo(b[:body])
 	}

@@ -159,12 +159,10 @@ func ReadState(c *stream.Conn) (_ *Remote, err error) {
 	if err != nil {
 		return nil, err
 	}
-	user, err := c.Take(h.UserStateLen)
+	s.user, err = c.TakeToKeep(h.UserStateLen)
 	if err != nil {
 		return nil, err
 	}
-	// The copy lets the frame be freed, because the program may keep the user state.
-	s.user = bytes.Clone(user)
 	return s, nil
 }
 

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -35,9 +36,6 @@ const (
 	// Encrypted push/pulls of more than warnFrame bytes, 60 % of the limit, are logged.
 	warnFrame = wire.MaxUserState / 10 * 6
 
-	// Compression shrinks a table to a twelfth at most, which needs its names and addresses to be in order.
-	tableShrinksMost = 12
-
 	// readChunk is the least room in bytes for a read. Most frames are short, so the first reads have less, from firstChunk on.
 	readChunk  = 4 << 10
 	firstChunk = 256
@@ -52,6 +50,7 @@ type Conn struct {
 	streams *Streams
 	conn    net.Conn
 	buf     []byte        // received or decrypted, and not taken yet; never overwritten
+	held    int           // bytes of the allocation that buf is a part of
 	read    int           // bytes received in all
 	all     bool          // buf holds the whole rest of the frame, which was encrypted or compressed
 	own     bool          // this node opened the stream
@@ -163,6 +162,7 @@ func (c *Conn) decrypt(in envelope.Incoming) error {
 	}
 	key.CountOpened(time.Now())
 	c.buf, c.all = plain, true
+	c.held = max(c.held, cap(plain)) // it may have been decrypted in place
 	return nil
 }
 
@@ -174,26 +174,13 @@ func (c *Conn) decompress() error {
 		return err
 	}
 	c.streams.report.Meter.ReportCompression(meter.DecompressAttempts, envelope.AlgorithmName(packed.Algo))
-	// Small messages need no place. A short one that turns out to be large is decompressed
-	// twice, but only hostile peers send that.
-	limit := largeFrame
-	var room []byte
-	if len(packed.Buf) > largeFrame/envelope.TableShrinks {
+	size := wire.DecompressedLen(packed)
+	if size > largeFrame {
 		if err := c.TakePlace(); err != nil {
 			return err
 		}
-		room = make([]byte, 0, min(tableShrinksMost*len(packed.Buf), wire.MaxDecompressed))
 	}
-	if c.place != nil {
-		limit = wire.MaxDecompressed
-	}
-	b, err := wire.Decompress(room, packed, limit)
-	if errors.Is(err, wire.ErrTooLarge) && c.place == nil {
-		if err := c.TakePlace(); err != nil {
-			return err
-		}
-		b, err = wire.Decompress(nil, packed, wire.MaxDecompressed)
-	}
+	b, err := wire.Decompress(make([]byte, 0, min(size, wire.MaxDecompressed)), packed, wire.MaxDecompressed)
 	if err != nil {
 		c.streams.report.Meter.ReportCompression(meter.DecompressErrors, envelope.AlgorithmName(packed.Algo))
 		return reason.AsMalformed(err)
@@ -202,6 +189,7 @@ func (c *Conn) decompress() error {
 		return envelope.ErrFrameEmpty
 	}
 	c.buf, c.all = b, true
+	c.held = cap(b)
 	return nil
 }
 
@@ -212,7 +200,7 @@ func (c *Conn) readCompressed() (*wire.Compressed, error) {
 	packed := new(wire.Compressed)
 	const header = len(canonicalCompressed) + 5
 	for !c.all && len(c.buf) < header {
-		if err := c.more(); err != nil {
+		if err := c.more(0); err != nil {
 			break // the message is short, or Decode will get the same error
 		}
 	}
@@ -268,6 +256,16 @@ func (c *Conn) Take(n int) ([]byte, error) {
 	return b, nil
 }
 
+// TakeToKeep is Take for bytes that outlive the frame. It copies them so that the frame can be
+// freed, unless they are nearly all of its memory.
+func (c *Conn) TakeToKeep(n int) ([]byte, error) {
+	b, err := c.Take(n)
+	if others := c.held - n; others > n/8 {
+		b = bytes.Clone(b)
+	}
+	return b, err
+}
+
 // Decode reads a struct, after its type byte.
 func (c *Conn) Decode(decode func(b []byte) (rest []byte, err error)) error {
 	_, err := c.cut(decode)
@@ -291,7 +289,7 @@ func (c *Conn) cut(decode func(b []byte) (rest []byte, err error)) ([]byte, erro
 		if (len(c.buf) >= maxStruct || tried > maxTried) && !c.all {
 			return nil, envelope.ErrFrameTooLarge
 		}
-		if err := c.more(); err != nil {
+		if err := c.more(0); err != nil {
 			if err == io.EOF {
 				err = errFrameCutOff
 			}
@@ -314,7 +312,7 @@ func (c *Conn) CutState() ([]byte, error) {
 
 func (c *Conn) need(n int) error {
 	for len(c.buf) < n {
-		if err := c.more(); err != nil {
+		if err := c.more(n); err != nil {
 			if err == io.EOF && c.read > 0 {
 				err = errFrameCutOff
 			}
@@ -324,8 +322,9 @@ func (c *Conn) need(n int) error {
 	return nil
 }
 
-// more reads at least one byte. It fails if the frame is complete.
-func (c *Conn) more() error {
+// more reads at least one byte. It fails if the frame is complete. want is how many bytes the
+// caller needs in c.buf, or 0 if it does not know.
+func (c *Conn) more(want int) error {
 	if c.all {
 		return errFrameShort
 	}
@@ -337,11 +336,7 @@ func (c *Conn) more() error {
 			return err
 		}
 	}
-	if chunk := min(max(4*c.read, firstChunk), readChunk); cap(c.buf)-len(c.buf) < chunk {
-		grown := make([]byte, len(c.buf), max(2*len(c.buf), chunk)+chunk)
-		copy(grown, c.buf)
-		c.buf = grown
-	}
+	c.makeRoom(want)
 	// If Read returns bytes and an error, the next Read will return the error again.
 	n, err := c.conn.Read(c.buf[len(c.buf):cap(c.buf)])
 	c.buf = c.buf[:len(c.buf)+n]
@@ -356,6 +351,28 @@ func (c *Conn) more() error {
 		err = io.ErrNoProgress
 	}
 	return err
+}
+
+// makeRoom grows c.buf if it has too little room for a read. The sizes double so that the last one
+// fits want, and none is much more than twice the bytes that have arrived.
+func (c *Conn) makeRoom(want int) {
+	chunk := min(max(4*c.read, firstChunk), readChunk)
+	if cap(c.buf)-len(c.buf) >= chunk {
+		return
+	}
+	size := max(2*len(c.buf), chunk)
+	if want > chunk {
+		size = want
+		for size/2 > max(c.read, chunk) {
+			size /= 2
+		}
+	}
+	size += chunk
+	if c.place == nil {
+		size = min(size, 2*cmp.Or(c.limit, largeFrame))
+	}
+	c.buf = append(make([]byte, 0, size), c.buf...)
+	c.held = cap(c.buf)
 }
 
 // places returns the places for large frames on streams like this one.
@@ -381,6 +398,9 @@ func (c *Conn) TakePlace() error {
 		return errBusy
 	}
 }
+
+// HasPlace reports whether c has a place for a large frame.
+func (c *Conn) HasPlace() bool { return c.place != nil }
 
 // Release gives back the place. The bytes of the frame may still be used.
 func (c *Conn) Release() {
