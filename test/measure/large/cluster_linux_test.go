@@ -32,6 +32,7 @@ type member struct {
 
 	address   string
 	converged time.Time
+	collected time.Time
 	stopped   bool                 // by the test
 	gone      map[string]time.Time // the members that it has removed, and when
 }
@@ -39,6 +40,7 @@ type member struct {
 type cluster struct {
 	t       *testing.T
 	program string
+	flags   []string // for each member
 	size    int
 
 	mu             sync.Mutex
@@ -49,8 +51,8 @@ type cluster struct {
 }
 
 // startCluster returns when the last member has joined.
-func startCluster(t *testing.T, program string, size int, startPause time.Duration) *cluster {
-	c := &cluster{t: t, program: program, size: size, named: map[string]*member{}}
+func startCluster(t *testing.T, program string, size int, startPause time.Duration, flags ...string) *cluster {
+	c := &cluster{t: t, program: program, flags: flags, size: size, named: map[string]*member{}}
 	var readers sync.WaitGroup
 	t.Cleanup(func() {
 		c.killAll()
@@ -89,6 +91,7 @@ func (c *cluster) start(i int, join []string, readers *sync.WaitGroup) (*member,
 	m := &member{name: fmt.Sprintf("node-%04d", i), joined: make(chan struct{}), gone: map[string]time.Time{}}
 	host := fmt.Sprintf("127.1.%d.%d", i/250, 1+i%250)
 	args := []string{"-name", m.name, "-bind", host, "-size", strconv.Itoa(c.size), "-log=" + strconv.FormatBool(*logs != "")}
+	args = append(args, c.flags...)
 	cmd := exec.Command(c.program, append(args, join...)...)
 	cmd.Env = []string{} // no GOGC and no other setting of the caller
 	cmd.SysProcAttr = &syscall.SysProcAttr{
@@ -150,6 +153,8 @@ func (c *cluster) handleLine(m *member, line string) {
 		close(m.joined)
 	case "converged":
 		m.converged = at
+	case "collected":
+		m.collected = at
 	case "back":
 		delete(m.gone, subject)
 	case "gone":

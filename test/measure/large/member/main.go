@@ -5,6 +5,7 @@
 //	TIME converged         it lists -size members
 //	TIME gone NAME         NotifyLeave
 //	TIME back NAME         NotifyJoin of a member that was gone
+//	TIME collected         it has freed its garbage, which SIGINT asks for
 package main
 
 import (
@@ -14,6 +15,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -48,19 +50,34 @@ func (*events) NotifyUpdate(*memberlist.Node) {}
 
 func say(line string) { fmt.Println(time.Now().UnixNano(), line) }
 
+func collectOnInterrupt() {
+	interrupted := make(chan os.Signal, 1)
+	signal.Notify(interrupted, os.Interrupt)
+	for range interrupted {
+		debug.FreeOSMemory()
+		say("collected")
+	}
+}
+
 func main() {
 	name := flag.String("name", "", "`name` of the member")
 	bind := flag.String("bind", "127.0.0.1", "its `address`")
 	size := flag.Int("size", 1, "`number` of members in the whole cluster")
 	logs := flag.Bool("log", false, "write the library's log to the standard error")
+	stateSize := flag.Int("state", 0, "`bytes` of shared state")
+	random := flag.Bool("random", false, "the shared state cannot be compressed")
 	flag.Parse()
 
 	terminated := make(chan os.Signal, 1)
 	signal.Notify(terminated, syscall.SIGTERM)
+	go collectOnInterrupt()
 	conf := memberlist.DefaultLANConfig()
 	conf.Name = *name
 	conf.BindAddr, conf.BindPort = *bind, 0
 	conf.Events = &events{size: *size, gone: map[string]bool{}}
+	if *stateSize > 0 {
+		conf.Delegate = newState(*stateSize, *random)
+	}
 	if !*logs {
 		conf.LogOutput = io.Discard
 	}
