@@ -95,7 +95,8 @@ func TestLossyMemberGoesOnceAndReturns(t *testing.T) {
 			slices.Sort(back)
 			t.Logf("%d runs: out of all lists after %.1f s, at worst %.1f s; back after %.1f s, at worst %.1f s",
 				seeds, out[seeds/2].Seconds(), out[seeds-1].Seconds(), back[seeds/2].Seconds(), back[seeds-1].Seconds())
-			if out[seeds-1] > 10*time.Second || back[seeds-1] > 30*time.Second {
+			turns := time.Duration(nodes-8) * time.Second / 16 // the members confirm a report one after the other
+			if out[seeds-1] > 10*time.Second+turns || back[seeds-1] > 30*time.Second {
 				t.Error("too slow")
 			}
 		})

@@ -38,6 +38,7 @@ type subject struct {
 	addr      netip.AddrPort
 	check     *check // may be nil
 	due       time.Time
+	queued    bool // its report waits for this node's turn to confirm it
 	hidden    bool
 	held      bool      // it has returned, and is not shown before its check ends
 	recovered bool      // another member has reported that
@@ -68,6 +69,9 @@ const (
 	// quickReturn is for how many intervals after its death a member that returns is measured. With 90 % loss,
 	// its refutation can take over half a minute to arrive.
 	quickReturn = 120
+
+	// A member has one prober in each interval. After its refutation, only the lastProbers measure it.
+	lastProbers = 4
 
 	// ownReportLasts is for how many intervals a report about this node counts.
 	ownReportLasts = 30
@@ -185,7 +189,7 @@ func (d *Detector) Refuted(now time.Time, m *table.Member) {
 		s.check.pings[len(s.check.pings)-1].refuted = true
 	}
 	for i := len(d.probes) - 1; i >= 0; i-- {
-		if p := &d.probes[i]; p.name == m.Name() && !p.failed.IsZero() {
+		if p := &d.probes[i]; p.name == m.Name() && now.Sub(p.failed) < lastProbers*d.interval() {
 			d.measure(now, p.failed, m)
 			p.failed = time.Time{}
 		}
@@ -239,7 +243,7 @@ func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) b
 	case len(d.subjects)-len(d.hidden()) >= maxReports:
 		return false
 	default:
-		d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: now, check: d.newCheck(confirmation, now, m)})
+		d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: now.Add(d.confirmationWait()), queued: true})
 	}
 	return true
 }
@@ -268,7 +272,8 @@ func (d *Detector) TimedOut(now time.Time, name string) { d.dead, d.deadAt = nam
 
 // Joins notes that m, which is still dead in the table, joins at that address. A member that returns soon after its
 // suspicion has run out may have lost its refutations. It is measured before it is shown, or users would see it leave twice.
-// That does not apply in a push/pull, because Join promises that its members are listed.
+// That does not apply in a push/pull, because Join promises that its members are listed. Only a few nodes measure, because
+// all see the member return together.
 func (d *Detector) Joins(now time.Time, m *table.Member, at netip.AddrPort, byPushPull bool) {
 	if s := d.find(m.Name()); s != nil && s.addr != at {
 		d.Forget(m.Name()) // the loss at another address says nothing about it
@@ -276,10 +281,23 @@ func (d *Detector) Joins(now time.Time, m *table.Member, at netip.AddrPort, byPu
 	if byPushPull || m.Name() != d.dead || now.Sub(d.deadAt) > quickReturn*d.interval() || m.Addr() != at {
 		return
 	}
-	d.measure(now, now, m)
-	if s := d.find(m.Name()); s != nil && s.check != nil {
+	if d.follows(m) {
+		d.measure(now, now, m)
+	}
+	if s := d.find(m.Name()); s != nil && (s.check != nil || s.queued) {
 		s.held = true
 	}
+}
+
+// follows reports whether this node is one of the firstCheckers behind m, in the order of ranks. A random choice would
+// sometimes take twice as many.
+func (d *Detector) follows(m *table.Member) bool {
+	for distance := 1; distance <= min(firstCheckers, d.table.Live()); distance++ {
+		if d.table.PresentAfter(m, distance).Name() == d.p.Name {
+			return true
+		}
+	}
+	return false
 }
 
 // Holds reports whether a member must not be shown.

@@ -179,7 +179,7 @@ func TestForgedReportsCostLittleAndDoNotSpread(t *testing.T) {
 		}
 		n.run(time.Second)
 	}
-	n.run(time.Second)
+	n.run(time.Second + 100*time.Second/confirmationRate)
 	if len(n.done) != 1 || n.done[Ping] != 8*maxReports || n.Len() != 0 {
 		t.Errorf("actions %v, %d subjects", n.done, n.Len())
 	}
@@ -246,12 +246,17 @@ func TestSilentMemberIsPingedSlowlyUntilItRefutes(t *testing.T) {
 	n.expectHidden(t, "m01")
 }
 
-func TestLargeClusterConfirmsMoreSlowly(t *testing.T) {
-	n := newNode(4000)
-	n.report("m01", 90)
-	n.run(time.Second)
-	if n.done[Ping]+n.done[PingIndirectly] != 9 {
-		t.Errorf("actions %v", n.done)
+func TestConfirmationsOfALargeClusterAreSpreadEvenly(t *testing.T) {
+	const members = 4000
+	n := newNode(members)
+	begun := map[time.Duration]int{}
+	for range members {
+		begun[n.confirmationWait().Truncate(time.Second)]++
+	}
+	for second, count := range begun {
+		if second >= longestQueue*time.Second || count > members/8 {
+			t.Errorf("%d begin after %v", count, second)
+		}
 	}
 }
 

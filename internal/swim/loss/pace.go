@@ -21,6 +21,22 @@ const (
 	silentPings = 96
 )
 
+// A report reaches all members together, and each needs about 14 pings and a stream to confirm it. So firstCheckers
+// begin at once, and confirmationRate in each further interval. No node's result can serve another, because it may be forged.
+// So all begin within longestQueue intervals, or a large cluster would list a lossy member for minutes.
+const (
+	firstCheckers    = 8
+	confirmationRate = 16
+	longestQueue     = 10
+)
+
+// confirmationWait returns how long a report waits for this node's turn.
+func (d *Detector) confirmationWait() time.Duration {
+	members := d.table.Live()
+	rate := max(confirmationRate, members/longestQueue)
+	return swim.Spread(d.rng, members, firstCheckers, d.interval()/time.Duration(rate))
+}
+
 // waits reports whether the check needs time rather than further pings.
 func (c *check) waits(now time.Time) bool {
 	if c.kind == measurement {
@@ -42,8 +58,8 @@ func (d *Detector) pingPause(now time.Time, c *check) time.Duration {
 	switch {
 	case c.waits(now):
 		return d.interval() / 2
-	case c.kind == confirmation: // all members confirm at once, and must not cause loss themselves
-		return d.interval() / 32 * time.Duration(min(max(1, d.table.Live()/swim.ManyMembers), 8))
+	case c.kind == confirmation:
+		return d.interval() / 32
 	}
 	return max(d.interval()/32, c.slowestAck/16) // several TCP pings to a slow member must fit into maxPings
 }

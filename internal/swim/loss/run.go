@@ -98,6 +98,9 @@ func (d *Detector) advance(now time.Time, s *subject) []Action {
 		return d.tryRecovery(now, s, m)
 	case !s.shownAt.IsZero() && !gone:
 		return d.correctReports(now, s)
+	case s.queued && m != nil:
+		s.queued, s.check = false, d.newCheck(confirmation, now, m)
+		return d.judge(now, s, m)
 	case !s.hidden && s.check != nil && m != nil:
 		return d.judge(now, s, m)
 	default:
