@@ -34,6 +34,7 @@ type Node struct {
 	joined    []bool        // by number: the last notice said that the node is a member
 	wires     []*wireEnd
 	loan      *core.Loan // of Core, with Options.Borrowed
+	inbound   inbound
 
 	// With Options.Check:
 	views     []view                // of all nodes, by number
@@ -42,6 +43,9 @@ type Node struct {
 	timesSent map[string]sentUpdate // by message
 	largest   int                   // the most members that it has known
 }
+
+// inbound counts what the others have sent to a node, including what was lost, and the whole tables that it has merged for them.
+type inbound struct{ packets, streams, exchanges int }
 
 // firstPort is where all nodes listen until one moves.
 const firstPort = 7946

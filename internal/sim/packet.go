@@ -48,6 +48,7 @@ func (c *Cluster) sendDatagram(n *Node, d *swim.Datagram, msgs [][]byte) bool {
 		c.broken(n, "packet of %d bytes", len(frame))
 	}
 	if to := c.at(d.To.Addr); to != nil {
+		to.inbound.packets++
 		c.Net.Send(n.i, to.i, frame)
 	} else if c.OnStray != nil {
 		c.OnStray(d.To.Addr, len(frame))

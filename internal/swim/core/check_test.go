@@ -56,7 +56,7 @@ func TestCheckNotices(t *testing.T) {
 		{"last look lost", func(s *Core, now time.Time, b *member) {
 			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
 			s.startLastLook(now, b)
-			detailsOf(b).suspicion.look = &lastLook{look{member: b}}
+			detailsOf(b).suspicion.look = &lastLook{look: look{member: b}}
 		}, "last look at \"b\" is lost"},
 		{"probe without member", func(s *Core, now time.Time, b *member) {
 			s.startProbe(now, b)

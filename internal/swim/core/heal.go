@@ -32,9 +32,12 @@ func (c *Core) LostNames() (names []string) {
 func (c *Core) ClusterIDs() swim.ClusterIDs { return c.reconcile.ClusterIDs() }
 
 // lostPing is a ping to a lost member.
-type lostPing struct{ to swim.Endpoint }
+type lostPing struct {
+	name string
+	sent time.Time
+}
 
-// setHealTimer sets the timer for the next ping to a lost member, or the next attempt at a seed.
+// setHealTimer sets the timer for the next step of the search.
 func (c *Core) setHealTimer(now time.Time) {
 	if t, due := &c.rounds[roundHeal], c.heal.Next(); due.IsZero() {
 		c.timers.Remove(t)
@@ -63,7 +66,7 @@ func (c *Core) healRound(now time.Time) {
 	if c.heal.PingIsDue(now) {
 		c.pingLost(now)
 	}
-	for _, d := range c.heal.TrySeeds(now) {
+	for _, d := range append(c.heal.TrySeeds(now), c.heal.TryAnswered(now)...) {
 		c.dial(now, d, nil)
 	}
 	c.setHealTimer(now)
@@ -81,7 +84,7 @@ func (c *Core) pingLost(now time.Time) {
 		}
 	}
 	if n := c.heal.NextLost(now); n != nil {
-		c.pings.lostSeq = c.awaitAck(&lostPing{n.Endpoint()})
+		c.pings.lostSeq = c.awaitAck(&lostPing{n.Name, now})
 		c.sendPing(n, c.pings.lostSeq)
 	}
 	c.heal.Pinged(now)
@@ -98,12 +101,22 @@ func (all dials) healThrough(host netip.Addr) bool {
 	return false
 }
 
-// Recognize decides whether the node that a dial with Peek has found belongs to this node's cluster. If it
-// does, the shell must exchange tables with it.
+// PutOffSeed follows the answer to a read of a table. It reports whether that dial is for a seed, and must end because
+// other nodes join the seed first.
+func (c *Core) PutOffSeed(now time.Time, id swim.DialID) bool {
+	d := c.dials[id]
+	return d != nil && d.kind == swim.DialSeed && c.heal.PutOffSeed(now, d.began, d.to.Host)
+}
+
+// Recognize decides whether the shell exchanges tables with the node whose table a dial has read. With Peek, that
+// node must belong to this node's cluster.
 func (c *Core) Recognize(now time.Time, id swim.DialID, s *swim.Sighting) bool {
 	d, known := c.dials[id]
 	if !known || c.leaving {
 		return false
+	}
+	if !d.peek {
+		return true
 	}
 	ours, report := c.heal.Recognize(now, d.kind, d.to, s, c.reconcile.ClusterIDs())
 	if report {

@@ -173,6 +173,7 @@ func (c *Core) giveBack(now time.Time, lost time.Duration) {
 		switch sp := r.suspicion; {
 		case sp == nil:
 		case sp.look != nil:
+			sp.look.streamAt = time.Time{} // or a verdict would take the time away again
 			c.timers.Set(now, &sp.timer, sp.putOff(now, sp.timer.At(), lost))
 		default:
 			// Confirmations can still shorten the suspicion, but not below the time that is given back.

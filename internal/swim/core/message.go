@@ -151,7 +151,8 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		c.awaited.forgetPings(what, what.Acked(now, received, m.SeqNo, &c.fx.Watches))
 	case *lostPing:
 		delete(c.awaited, m.SeqNo)
-		c.dial(now, swim.Dial{Kind: swim.DialHeal, To: what.to, Peek: true}, nil)
+		c.heal.Answered(now, what.sent, what.name)
+		c.healRound(now)
 	case *greeting:
 		c.end(&what.ping)
 		c.answeredUs(what.member)

@@ -183,6 +183,12 @@ func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 	if !c.mayAskNonMember(now) {
 		return
 	}
+	if c.heal.SeeksAt(a.Node, c.gate.Sender()) {
+		c.heal.Announced(now, string(a.Node))
+		c.gate.ReadsNonMember(now)
+		c.setHealTimer(now)
+		return
+	}
 	to := swim.Endpoint{Addr: c.gate.Sender()}
 	if c.p.RequiresNames && swim.AddrPort(a.Addr, c.p.PortOf(a.Port)) == c.gate.Sender() {
 		to.Name = string(a.Node)

@@ -65,17 +65,38 @@ func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
 //	├──────────────────── suspicion ─────────────────────────────┤
 //	                                       ping ── stream ── end ┘
 //
-// The look ends together with the suspicion, so it takes no extra time. Another member's
+// The first looks end together with the suspicion, so they take no extra time. Another member's
 // verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
 // sooner if the member's port refuses the stream. A starved node waits longer: see suspicionExpired.
 //
-// A dead member costs each node two pings and a stream, rarely a third ping. A starved node repeats the stream. A healthy member
-// that a sick node has accused is spared if it answers. An answer to any probe since the
+// A healthy member that a sick node has accused is spared if it answers. An answer to any probe since the
 // suspicion began counts as much.
+//
+// All suspicions of a member run out together. So every node pings, but only a few open their streams at once. The looks
+// of the others last until their turn, and usually end with the verdict of those few: see streamWait. A dead member
+// costs each node two pings, rarely a third. A starved node repeats the stream.
 
 // lastLook is the last ping before a member is declared dead.
 type lastLook struct {
 	look
+	streamAt time.Time // while the stream waits for this node's turn; otherwise zero
+}
+
+// lookers is how many members, on average, open the stream of a last look at once, besides the accusers.
+const lookers = 8
+
+// streamWait returns how long the stream of a last look at m waits for another node's verdict. That verdict replaces the
+// stream only if the probes of several members have failed before it, because m may answer only over streams.
+func (c *Core) streamWait(now time.Time, m *member) time.Duration {
+	sp := detailsOf(m).suspicion
+	mayHaveCrashed := len(sp.witnesses) > 0 // then a refusal ends the look sooner
+	mayAnswer := len(sp.confirmers) < sp.k || sp.spared > 0
+	earlyVerdict := sp.declaredDead && now.Before(sp.earliestVerdict(&c.p))
+	needsOwnProof := mayAnswer || earlyVerdict || c.keyed(m) // no liar may remove a member with a key that answers
+	if mayHaveCrashed || needsOwnProof || sp.accusedBy(c.p.Name) || !c.p.PingsOverStream(&m.Record().Node) {
+		return 0
+	}
+	return swim.Stagger(c.rng, c.table.Count(swim.Alive), lookers, c.p.ProbeTimeout)
 }
 
 // MaxSpared is how often an answer can put off the end of one suspicion. A member that answers MaxSpared times
@@ -114,7 +135,9 @@ func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 func (c *Core) startLastLook(now time.Time, m *member) bool {
 	sp := detailsOf(m).suspicion
 	if l := sp.look; l != nil {
-		if l.stream == 0 && l.timer.Scheduled() { // a verdict has come, which may let the stream begin sooner
+		if !l.streamAt.IsZero() { // the verdict has come for which the look has waited
+			c.timers.Set(now, &sp.timer, l.began.Add(l.timeout))
+		} else if l.stream == 0 && l.timer.Scheduled() { // a verdict has come, which may let the stream begin sooner
 			c.timers.Set(now, &l.timer, l.began.Add(c.streamAfter(l)))
 		}
 		return true
@@ -125,10 +148,15 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	l := new(lastLook)
 	sp.look = l
 	c.startLook(now, &l.look, m, l, sp.declaredDead && len(sp.witnesses) > 0)
-	end := now.Add(l.timeout)
+	end, wait := now.Add(l.timeout), c.streamWait(now, m)
+	if wait > 0 {
+		l.streamAt = now.Add(l.timeout/2 + wait)
+	}
 	if sp.declaredDead {
 		editHistory(m).lookedAt = now
 		end = swim.MaxTime(end, sp.earliestVerdict(&c.p))
+	} else {
+		end = end.Add(wait)
 	}
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceLastLook, D: end.Sub(now)})
 	c.timers.Set(now, &sp.timer, end)
@@ -138,7 +166,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 
 // streamAfter returns how long a last look waits for an ack before it tries a stream.
 func (c *Core) streamAfter(l *lastLook) time.Duration {
-	if detailsOf(l.member).suspicion.declaredDead && l.member.Record().Wired() {
+	if detailsOf(l.member).suspicion.declaredDead && l.member.Record().Wired() && l.streamAt.IsZero() {
 		return c.earlyStream(&l.look)
 	}
 	return l.timeout / 2
@@ -160,10 +188,16 @@ func (s *suspicion) earliestVerdict(p *swim.Params) time.Time {
 const maxVerdictWait = 10 * time.Second
 
 // lookLate tries a stream when the last ping is not answered in time. Halfway through the ack timeout
-// it sends a second ping, if it has tried the stream earlier or cannot try one. If a verdict
+// it sends a second ping, if it has tried the stream earlier or cannot try one yet. If a verdict
 // has to wait, one more ping follows just before the end.
 func (c *Core) lookLate(now time.Time, l *lastLook) {
 	m := l.member
+	if now.Before(l.streamAt) {
+		c.pingAccused(m, l.seq)
+		c.timers.Set(now, &l.timer, l.streamAt)
+		return
+	}
+	l.streamAt = time.Time{}
 	end := detailsOf(m).suspicion.timer.At()
 	if l.stream != 0 || !c.p.PingsOverStream(&m.Record().Node) {
 		c.pingAccused(m, l.seq)

@@ -12,7 +12,7 @@
 //
 // An answer alone proves nothing, because the address of a dead member may belong to a
 // member of another cluster by now, even to one with the same name. So this node reads
-// the other table before it merges anything: see [Search.Recognize].
+// the other table before it merges anything: see [Search.Recognize]. answer.go decides how soon it does.
 package heal
 
 import (
@@ -54,6 +54,7 @@ type lost struct {
 	reached bool            // tables were exchanged, and the member is still not alive here
 	crashed bool            // witnesses have seen its process end
 	alone   bool            // soon after that, a node with its name and address was found alone
+	dialAt  time.Time       // it has answered, and gets a push/pull at that time: see Answered
 }
 
 // Search holds the lost members and the seeds of one node. After each call that takes the time, Next may have changed.
@@ -83,13 +84,16 @@ func (h *Search) self() *table.Member { return h.table.Peek(h.p.Name) }
 
 func (h *Search) alone() bool { return h.table.Alone(h.self()) }
 
-// Next returns when the next ping to a lost member, or the next attempt at a seed, is due. It is zero if none is.
+// Next returns when the next ping to a lost member, push/pull with one, or attempt at a seed is due. It is zero if none is.
 func (h *Search) Next() time.Time {
-	ping := h.nextPing()
-	if s := h.nextSeed(); s != nil && (ping.IsZero() || s.due.Before(ping)) {
-		return s.due
+	next := h.nextPing()
+	if s := h.nextSeed(); s != nil && (next.IsZero() || s.due.Before(next)) {
+		next = s.due
 	}
-	return ping
+	if l := h.nextAnswered(); l != nil && (next.IsZero() || l.dialAt.Before(next)) {
+		next = l.dialAt
+	}
+	return next
 }
 
 func (h *Search) nextPing() time.Time {

@@ -44,6 +44,10 @@ const (
 	// seedsTogether is how many seeds are tried at a time. With more seeds to try, the pauses grow.
 	seedsTogether = 8
 
+	// When a resident goes, seedCallers members try its seed after the first pause. The others follow at the rate
+	// that the whole cluster has with the longest pauses: three attempts a second by default.
+	seedCallers = 8
+
 	// After joinTime, the pause of the seed that was lost last is the time since then divided by seedFade.
 	seedFade = 60
 )
@@ -64,6 +68,8 @@ type seed struct {
 	pause     time.Duration // before that attempt, without the random part
 	forgot    string        // a resident that is alive here and does not know this node: see Forgotten
 	dialing   bool
+	putOff    bool // the last attempt has ended with PutOffSeed
+	justLost  bool // a resident has gone since the last attempt, so all members want to try
 	occupied  bool // the last attempt has found a member
 	mayRun    bool // the last attempt since a resident went has failed, and not at a closed port
 	nonMember bool // a non-member has been reported since a resident went
@@ -236,12 +242,20 @@ func (h *Search) PlanSeeds(now time.Time) {
 			s.due, s.pause = time.Time{}, 0
 		}
 	}
+	gap := h.p.HealInterval / seedHaste / healTogether
+	longestSpread := time.Duration(max(0, h.table.Live()-seedCallers)) * gap
 	for _, s := range worth {
+		if s.justLost && s.due.Sub(now) > 2*s.pause+longestSpread { // the cluster has shrunk
+			s.due, s.pause = time.Time{}, 0
+		}
 		if s.dialing || !s.due.IsZero() {
 			continue
 		}
 		s.pause = min(max(2*s.pause, h.firstPause()), h.longestSeedPause(now, s, worth))
 		s.due = now.Add(s.pause/2 + swim.RandomUpTo(h.rng, s.pause))
+		if s.justLost {
+			s.due = s.due.Add(swim.Spread(h.rng, h.table.Live(), seedCallers, gap))
+		}
 	}
 }
 
@@ -306,7 +320,7 @@ func (h *Search) nextSeed() (next *seed) {
 // TrySeeds returns the attempts that are due. Each must end with SeedTried.
 func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 	for s := h.dueSeed(now); s != nil; s = h.dueSeed(now) {
-		s.due = time.Time{}
+		s.due, s.justLost = time.Time{}, false
 		if h.alone() {
 			s.active = now
 		}
@@ -323,7 +337,11 @@ func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 // the seed stands for members only. Such a member may be invented, so it must have answered too.
 func (h *Search) SeedTried(now time.Time, arg string, ok bool) {
 	if s := h.seedOf(arg); s != nil {
-		s.dialing, s.occupied, s.forgot = false, ok, ""
+		s.dialing, s.putOff = false, !ok && !s.due.IsZero()
+		if s.putOff {
+			return
+		}
+		s.occupied, s.forgot = ok, ""
 		if !ok {
 			s.unnamed = netip.AddrPort{}
 		}
@@ -348,7 +366,7 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 		}
 		went := s.had(m.Name())
 		if went {
-			s.served, s.mayRun = now.Sub(s.given), false
+			s.served, s.mayRun, s.justLost = now.Sub(s.given), false, true
 			s.fullSize = h.established(now) + 1
 		} else if h.table.Live()+1 >= s.fullSize {
 			s.fullSize = 0 // the loss of m does not undo the replacement
@@ -366,6 +384,9 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 
 // hurrySeed makes the pauses of s short again. It leaves a first pause alone, or frequent calls would put the attempt off.
 func (h *Search) hurrySeed(s *seed) {
+	if s.justLost && s.forgot != "" { // now this node has a reason of its own
+		s.due, s.pause, s.justLost = time.Time{}, 0, false
+	}
 	if s.pause > h.firstPause() {
 		s.due, s.pause, s.occupied = time.Time{}, 0, false
 	}

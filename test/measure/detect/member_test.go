@@ -34,7 +34,8 @@ type traffic struct {
 	received   func(msg []byte)
 	broadcasts func(overhead, limit int) [][]byte
 	write      func(to string) error // called before a packet leaves; with an error it does not leave
-	noStreams  bool                  // Config.DisableTcpPings
+	localState func()
+	noStreams  bool // Config.DisableTcpPings
 }
 
 // system is a way to configure the members of a cluster.
@@ -95,8 +96,14 @@ func (e theirEvents) NotifyUpdate(n *theirs.Node) { e.h.updated(n.Name, n.Meta) 
 type delegate struct{ h hooks }
 
 func (d delegate) NodeMeta(int) []byte         { return d.h.meta() }
-func (delegate) LocalState(join bool) []byte   { return nil }
 func (delegate) MergeRemoteState([]byte, bool) {}
+
+func (d delegate) LocalState(bool) []byte {
+	if d.h.localState != nil {
+		d.h.localState()
+	}
+	return nil
+}
 
 func (d delegate) NotifyMsg(msg []byte) {
 	if d.h.received != nil {
