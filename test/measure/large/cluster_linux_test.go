@@ -3,6 +3,7 @@ package large
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -16,13 +17,7 @@ import (
 	"time"
 )
 
-const (
-	seeds = 3
-
-	// maxJoining is how many members may have started and not joined, as in a rollout that waits for readiness. On a busy
-	// machine a seed gets no more CPU time than any other process. With more joins it falls silent, and is declared dead.
-	maxJoining = 10
-)
+const seeds = 3
 
 // member is one process. The lock of its cluster guards the fields behind process.
 type member struct {
@@ -68,7 +63,7 @@ func startCluster(t *testing.T, program string, size int, startPause time.Durati
 		addresses = append(addresses, m.address)
 	}
 	var starts sync.WaitGroup
-	pace, joining := time.Tick(startPause), make(chan struct{}, maxJoining)
+	pace, joining := time.Tick(startPause), make(chan struct{}, cmp.Or(int(*maxJoining), size))
 	for i := seeds; i < size && !t.Failed(); i++ {
 		<-pace
 		joining <- struct{}{}
@@ -81,7 +76,7 @@ func startCluster(t *testing.T, program string, size int, startPause time.Durati
 	}
 	starts.Wait()
 	if t.Failed() {
-		t.FailNow()
+		t.Fatalf("the start has failed, with %d false positives", len(c.takeFalsePositives()))
 	}
 	return c
 }

@@ -1,6 +1,6 @@
 // Package large measures how soon a cluster of real processes knows of a crash. Each member is a process with
-// DefaultLANConfig and a loopback address of its own. Up to twenty start each second, and join two of three seeds. After a rest,
-// one member is killed, one leaves, one is frozen, and then one in twenty is killed. Times go to the last NotifyLeave.
+// DefaultLANConfig and a loopback address of its own. They start at the rate of the flag -starts, and join two of three seeds. After a rest,
+// one member is killed, one leaves, one is frozen, one in twenty leaves, and one in twenty is killed. Times go to the last NotifyLeave.
 //
 //	go test -C test/measure/large                                           40 members, for CI; asserts no time
 //	go test -C test/measure/large -v -timeout 1h -ours 1000 -theirs 300     a table; theirs is hashicorp/memberlist v0.7.0

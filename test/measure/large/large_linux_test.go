@@ -14,9 +14,11 @@ import (
 )
 
 var (
-	ours   = flag.String("ours", "", "print a table for these `sizes` of this library, from 20 up, such as 300,1000")
-	theirs = flag.String("theirs", "", "the same for hashicorp/memberlist v0.7.0")
-	logs   = flag.String("logs", "", "write the members' logs into this `folder`")
+	ours       = flag.String("ours", "", "print a table for these `sizes` of this library, from 20 up, such as 300,1000")
+	theirs     = flag.String("theirs", "", "the same for hashicorp/memberlist v0.7.0")
+	starts     = flag.Uint("starts", 20, "how many members of this library start in a second")
+	maxJoining = flag.Uint("joining", 0, "how many members may have started and not joined; 0 means no limit")
+	logs       = flag.String("logs", "", "write the members' logs into this `folder`")
 )
 
 // timing says how long the test lets the cluster rest.
@@ -36,10 +38,13 @@ var faults = []struct {
 	{"one is killed", syscall.SIGKILL, one},
 	{"one leaves", syscall.SIGTERM, one},
 	{"one is frozen", syscall.SIGSTOP, one},
-	{"one in twenty is killed", syscall.SIGKILL, func(size int) int { return size / 20 }},
+	{"one in twenty leaves", syscall.SIGTERM, oneInTwenty},
+	{"one in twenty is killed", syscall.SIGKILL, oneInTwenty},
 }
 
 func one(int) int { return 1 }
+
+func oneInTwenty(size int) int { return size / 20 }
 
 const memberPackage = "github.com/swimguard/memberlist/test/measure/large/member"
 
@@ -50,8 +55,8 @@ func TestEveryMemberRemovesTheStoppedOnes(t *testing.T) {
 		t.Skip("the table needs the whole machine")
 	}
 	c := startCluster(t, program.Build(memberPackage), 40, time.Second/20)
-	runFaults(c, timing{rest: 3 * time.Second})
-	for _, report := range c.reportedFalsely() {
+	_, atStart := runFaults(c, timing{rest: 3 * time.Second})
+	for _, report := range append(atStart, c.takeFalsePositives()...) {
 		t.Error("false positive:", report)
 	}
 }
@@ -66,16 +71,17 @@ func TestTable(t *testing.T) {
 		sizes      []int
 		startPause time.Duration
 	}{
-		{"this library", nil, parseSizes(t, "-ours", *ours), time.Second / 20},
+		{"this library", nil, parseSizes(t, "-ours", *ours), time.Second / time.Duration(max(1, *starts))},
 		{"v0.7.0", []string{program.Original()}, parseSizes(t, "-theirs", *theirs), time.Second / 4}, // a quicker start can overload it for good
 	} {
 		for _, size := range library.sizes {
 			column := fmt.Sprintf("%s, %d members", library.name, size)
 			t.Run(column, func(t *testing.T) {
 				c := startCluster(t, program.Build(memberPackage, library.flags...), size, library.startPause)
-				rows := runFaults(c, timing{rest: 30 * time.Second, between: 10 * time.Second})
-				reports := c.reportedFalsely()
-				rows = append(rows, row{"false positives", strconv.Itoa(len(reports))})
+				rows, atStart := runFaults(c, timing{rest: 30 * time.Second, between: 10 * time.Second})
+				reports := c.takeFalsePositives()
+				rows = append(rows, row{"false positives during the start", strconv.Itoa(len(atStart))})
+				rows = append(rows, row{"false positives afterwards", strconv.Itoa(len(reports))})
 				fmt.Printf("\n| | %s |\n|---|--:|\n", column)
 				for _, r := range rows {
 					fmt.Printf("| %s | %s |\n", r.name, r.cell)
@@ -91,7 +97,8 @@ func TestTable(t *testing.T) {
 type row struct{ name, cell string }
 
 // runFaults takes a cluster that has just started through all faults. It fails the test if a stopped member stays listed.
-func runFaults(c *cluster, pauses timing) (rows []row) {
+// atStart has the false positives before the first fault.
+func runFaults(c *cluster, pauses timing) (rows []row, atStart []string) {
 	t := c.t
 	add := func(name, format string, args ...any) {
 		rows = append(rows, row{name, fmt.Sprintf(format, args...)})
@@ -109,6 +116,7 @@ func runFaults(c *cluster, pauses timing) (rows []row) {
 	time.Sleep(pauses.rest / 2)
 	rest := readUsage(t).since(before)
 	add("cores at rest", "%.2f", rest.cpu/rest.seconds)
+	atStart = c.takeFalsePositives()
 
 	var stopped []*member
 	for _, fault := range faults {
@@ -123,7 +131,7 @@ func runFaults(c *cluster, pauses timing) (rows []row) {
 		if missing > 0 {
 			t.Errorf("%s: %d members still list a victim after %v", fault.name, missing, patience)
 			add(fault.name+": all know", "over %.0f s", patience.Seconds())
-			return rows
+			return rows, atStart
 		}
 		add(fault.name+": all know", "%.2f s", known.Sub(began).Seconds())
 		time.Sleep(time.Until(began.Add(pauses.between)))
@@ -134,13 +142,16 @@ func runFaults(c *cluster, pauses timing) (rows []row) {
 	if n := c.listsOf(stopped); n > 0 {
 		t.Errorf("%d members list a stopped member again", n)
 	}
-	return rows
+	return rows, atStart
 }
 
-func (c *cluster) reportedFalsely() []string {
+// takeFalsePositives returns those since the last call.
+func (c *cluster) takeFalsePositives() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.falsePositives
+	reports := c.falsePositives
+	c.falsePositives = nil
+	return reports
 }
 
 func parseSizes(t *testing.T, flagName, list string) (sizes []int) {
