@@ -103,6 +103,7 @@ func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }
 // Leave tells the cluster that this node is leaving, so that others do not take its
 // silence for a failure. In a healthy cluster it returns when no member lists this node any more, so
 // the program can then stop serving requests. That takes about half a second at most with DefaultLANConfig.
+// If no member answers, Leave keeps trying for about 1.3 s, so that a short outage does not turn the leave into a failure.
 // Queued broadcasts are gossiped meanwhile. It returns at once if no other member lives.
 //
 // It returns after timeout at the latest; zero or less means no limit. The error matches ErrTimeout if by then the
@@ -168,6 +169,7 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	}
 	if err == nil && t != 0 {
 		m.awaitRemoval(ctx)
+		m.linger(ctx, func(s *core.Core) time.Duration { return s.UntilLastRepeat(time.Now()) })
 		m.linger(ctx, (*core.Core).DeliveryTime)
 	}
 	return waitError(err, errLeaveTimeout)

@@ -259,6 +259,7 @@ const (
 	roundHeal
 	roundCallOut
 	roundLoss
+	roundRepeat
 	roundKinds
 )
 
@@ -282,6 +283,8 @@ func (c *Core) runRound(now, due time.Time, r round) {
 		c.callOutToNeighbours(now)
 	case roundLoss:
 		c.lossRound(now)
+	case roundRepeat:
+		c.repeatOwnUpdate(now)
 	}
 }
 

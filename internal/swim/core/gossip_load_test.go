@@ -216,6 +216,7 @@ func TestOnlyRepairedJoinsAndUpdatesAreCutShort(t *testing.T) {
 		refutation.Incarnation = 6
 		b.handleAlive(b.now, refutation)
 		b.UpdateMeta(b.now, []byte("new"))
+		b.timers.Remove(&b.rounds[roundRepeat]) // those packets do not come from the queue
 		b.accuse(15)
 		b.update(15, 8)
 		want[b.update(15, 8)] = full // it replaces a refutation

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/gossip"
 	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -51,7 +52,8 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 type ownLeave struct {
 	wait       swim.Ticket
 	sent       time.Time
-	unanswered int // pings
+	unanswered int  // pings
+	heard      bool // one of them has been answered
 
 	// See AwaitRemoval.
 	removal    swim.Ticket
@@ -81,20 +83,26 @@ func (c *Core) sendLeave(now time.Time, wait swim.Ticket) {
 		return
 	}
 	c.ownLeave = &ownLeave{wait: wait, sent: now, unanswered: len(told)}
-	alive := c.appendSelf(nil)
-	dead := c.appendLeave(nil)
 	for _, m := range told {
-		c.sendPing(&m.Record().Node, c.awaitAck(c.ownLeave))
-		if len(alive)+len(dead)+2*wire.CompoundPartLen <= c.room() {
-			c.fx.Attach(append(c.fx.Buf, alive...))
-		}
-		c.fx.Attach(append(c.fx.Buf, dead...))
+		c.tellLeave(m)
 	}
 	c.tellRest(told)
+	c.own.announced = now
+	c.planRepeat(now)
+}
+
+func (c *Core) tellLeave(m *member) {
+	alive, dead := c.appendSelf(nil), c.appendLeave(nil)
+	c.sendPing(&m.Record().Node, c.awaitAck(c.ownLeave))
+	if len(alive)+len(dead)+2*wire.CompoundPartLen <= c.room() {
+		c.fx.Attach(append(c.fx.Buf, alive...))
+	}
+	c.fx.Attach(append(c.fx.Buf, dead...))
 }
 
 // answered handles the answer of a member that sendLeave has told.
 func (f *ownLeave) answered(fx *swim.Effects) {
+	f.heard = true
 	f.unanswered--
 	if f.unanswered == 0 {
 		fx.Completed = append(fx.Completed, swim.Completion{Ticket: f.wait, OK: true})
@@ -102,7 +110,20 @@ func (f *ownLeave) answered(fx *swim.Effects) {
 }
 
 // LeaveConfirmed reports whether all members that sendLeave has told have answered.
-func (c *Core) LeaveConfirmed() bool { return c.ownLeave != nil && c.ownLeave.unanswered == 0 }
+func (c *Core) LeaveConfirmed() bool { return c.ownLeave != nil && c.ownLeave.unanswered <= 0 }
+
+// leaveUnheard reports whether nothing shows yet that the leave message has reached any member.
+func (c *Core) leaveUnheard() bool {
+	return c.ownLeave != nil && !c.ownLeave.heard && c.ownLeave.questioned.IsZero()
+}
+
+// UntilLastRepeat returns how long this node must run for its leave message to survive a short outage.
+func (c *Core) UntilLastRepeat(now time.Time) time.Duration {
+	if !c.leaveUnheard() {
+		return 0
+	}
+	return c.own.announced.Add(c.gossipTick() + gossip.ShortOutage).Sub(now)
+}
 
 // Anybody can send a leave message in the name of a member. So this node passes a leave message on at
 // once, but believes it a little later, and only after it has asked the member:

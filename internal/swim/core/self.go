@@ -21,11 +21,36 @@ type ownUpdates struct {
 // announce gossips that this node is alive, or asks for the signature that it needs for that.
 func (c *Core) announce(now time.Time) {
 	c.own.announced, c.own.meta = now, c.self.Record().Meta
+	c.planRepeat(now)
 	if c.awaitsSignature() {
 		c.fx.Sign = true
 		return
 	}
 	c.queueAlive(now, c.self)
+}
+
+// planRepeat sets the timer for repeatOwnUpdate.
+func (c *Core) planRepeat(now time.Time) {
+	if due, ok := c.pacer.NextRepeat(now, c.own.announced); ok && !c.Alone() {
+		c.timers.Set(now, &c.rounds[roundRepeat], due)
+	}
+}
+
+// repeatOwnUpdate sends this node's last update to a few more members, unless gossip is still sending it.
+func (c *Core) repeatOwnUpdate(now time.Time) {
+	c.planRepeat(now)
+	if c.self.Update != nil {
+		return
+	}
+	for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return c.listens(now, m) && !m.Gone() && c.heard(now, m) }) {
+		switch {
+		case !c.leaving:
+			c.tellSelf(m)
+		case c.leaveUnheard():
+			c.ownLeave.sent = now
+			c.tellLeave(m)
+		}
+	}
 }
 
 // appendSelf appends the message that this node is alive.
