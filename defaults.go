@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -171,6 +172,7 @@ const flaggedIncarnation = 3
 // work, zero stands for everything that is switched off, nothing is negative and nothing
 // overflows.
 func (c *Config) coreParams() swim.Params {
+	_, isSerf := c.Delegate.(peek.Tagged)
 	p := swim.Params{
 		Name:            c.Name,
 		ProtocolVersion: c.ProtocolVersion,
@@ -213,6 +215,7 @@ func (c *Config) coreParams() swim.Params {
 		Reclaim:        period(c.DeadNodeReclaimTime),
 
 		PushPullInterval: period(c.PushPullInterval),
+		StateRepairs:     isSerf,
 		PushPullNodes:    positive(c.PushPullNodes, defaultPushPullNodes),
 
 		HealInterval: min(unlessOff(c.HealInterval, defaultHealInterval), longestHeal),

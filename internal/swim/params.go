@@ -57,6 +57,7 @@ type Params struct {
 	PushPullInterval time.Duration // 0: no periodic push/pull
 	PushPullNodes    int           // members in each round; 0 means 1
 	AlwaysCompare    bool          // small tables are compared too
+	StateRepairs     bool          // the user state brings the broadcasts that a member has missed
 
 	FlapHold time.Duration // how long a member that keeps failing is held after its return, the first time; 0: never
 

@@ -191,7 +191,7 @@ func (e *Exchanger) respond(x *core.Comparison, in *Remote) (*tableState, *wire.
 	var turn swim.Turn
 	var out *tableState
 	var err error
-	e.driver.ReadAt(func(s *core.Core, now time.Time) {
+	e.driver.Step(func(s *core.Core, now time.Time) {
 		turn, err = s.Reconciler().Respond(x, in.sync, in.cluster)
 		s.MarkStale(now, turn.Entries)
 		in.partial, in.cluster = true, nil // Respond has decided about the ids

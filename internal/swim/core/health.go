@@ -12,12 +12,13 @@ import (
 // noteReception notes that a message has arrived. If this node was deaf, it gives the
 // other members the lost time back.
 func (c *Core) noteReception(now time.Time) {
-	if c.hasBeenSilent(now) {
-		c.markAllStale(now)
-	}
+	outOfTouch := c.checkContact(now)
 	if lost, wasDeaf := c.health.Received(now); wasDeaf {
 		c.endAlarms()
 		c.giveBack(now, lost)
+	}
+	if outOfTouch {
+		c.checkContact(now) // this message may have ended that
 	}
 }
 

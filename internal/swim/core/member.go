@@ -26,7 +26,6 @@ type details struct {
 	shared    bool            // other members have these details too: see setUnheard
 	wireBroke bool            // a wire had broken when this node declared the member dead: see brokenWireCounts
 	greeted   bool            // the member is unheard and has got a ping: see greet
-	stale     bool            // see markAllStale
 	mayBeSlow bool            // its last ack took over ProbeTimeout, or it has refuted since: see doubtRoundTrip
 }
 

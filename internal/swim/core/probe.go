@@ -278,7 +278,6 @@ func (p *probe) countNack(now time.Time, from swim.Endpoint) bool {
 // probeAcked ends a probe whose target has answered, directly or through a helper.
 func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint, m *wire.Ack) {
 	c.health.Answered(now)
-	markFresh(p.member)
 	c.health.CountAck(m.Unknown || string(m.Got) == gotHidden)
 	sent := p.sent
 	if m.SeqNo == p.again {
@@ -325,6 +324,7 @@ func (c *Core) endAnswered(now time.Time, p *probe) {
 	if c.awaitsAnswer(p.member) {
 		c.show(p.member)
 	}
+	c.reconcile.Stale.Remove(p.member.Name())
 	c.signOfLife(now, p.member)
 	c.ownerAnswered(now, p.member)
 	c.health.ProbeAnswered()

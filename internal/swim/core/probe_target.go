@@ -24,6 +24,7 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.tendWires(now)
 	c.passOn(now)
 	c.callOut(now)
+	c.repairBroadcasts(now)
 	c.extraStarted = 0
 	if c.health.Score() > 0 && c.IsOnlySeed() { // no ack will lower the score
 		c.adjustHealth(-1)
@@ -31,7 +32,10 @@ func (c *Core) probeRound(now, due time.Time) {
 	if c.awaitsLastRound(now) || c.health.SkipsRound(due) {
 		return
 	}
-	m := c.coordinatedTarget(now, c.self)
+	m := c.staleTarget(now)
+	if m == nil {
+		m = c.coordinatedTarget(now, c.self)
+	}
 	if m == nil || !c.mayProbe(m) {
 		m = c.randomTarget()
 	}

@@ -123,3 +123,15 @@ func (c *Core) ShareState(now time.Time, names []string) {
 		}
 	}
 }
+
+// repairBroadcasts begins the push/pull that reconcile.Reconciler.RepairIsDue asks for. It belongs to no round, because
+// its partner may be cut off too.
+func (c *Core) repairBroadcasts(now time.Time) {
+	due := c.reconcile.RepairIsDue(now)
+	if !due || c.health.Overloaded() {
+		return
+	}
+	for _, m := range c.pushPullTargets(now, 1) {
+		c.ShareState(now, []string{m.Name()})
+	}
+}

@@ -7,60 +7,29 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node that was cut off or paused for minutes still lists the members that have gone meanwhile, and the others have
-// forgotten those. If its table brought them back, every member would list them until a new suspicion has run out.
-// So after such a silence all other members are stale, until they answer a probe or another node says that they are alive.
+// A node that was cut off or paused for minutes still lists the members that have gone meanwhile. The others have
+// forgotten those, or have joined later. If its table brought them back, every member would list them until a new
+// suspicion has run out. So all other members are stale to such a node, until they answer it or another node says that they
+// are alive. The node pings a stale member when it has to send that member's entry: see reconcile.Stale.
 //
 // A push/pull has a stale member as a suspect with the incarnation 0. Every implementation ignores that entry, because
 // it is older than any record. It must not be left out: a table of one entry means a new node, which any cluster accepts.
-//
-// The rule holds for up to FewMembers, so a round of probes soon ends it. In a larger cluster, a node that joins after
-// an outage of the whole network would wait for most members too long.
 
 // silentProbes is how many ProbeIntervals a silence lasts at least. A working node receives something in each.
 const silentProbes = 10
 
-// hasBeenSilent reports whether nothing has arrived for as long as the others remember a dead member.
-func (c *Core) hasBeenSilent(now time.Time) bool {
-	limit := max(c.p.GossipToDead, silentProbes*c.p.ProbeInterval)
-	return c.health.Silence(now) > limit && c.p.ProbeInterval > 0 && c.table.Live() <= swim.FewMembers
-}
-
-// markAllStale follows a silence. The push/pull that it asks for usually leaves only the members that have gone.
-func (c *Core) markAllStale(now time.Time) {
-	for _, m := range c.table.All() {
-		if m != c.self && !m.Gone() {
-			editDetails(c.table.Own(m), func(r details) details { r.stale = true; return r })
-		}
+// checkContact notices that this node is out of touch. Either nothing has arrived for as long as the others remember a
+// dead member, or its probes keep failing, as in a small group that is cut off together.
+func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
+	silent := c.health.Silence(now) > max(c.p.GossipToDead, silentProbes*c.p.ProbeInterval)
+	unanswered := c.health.ProbesInVain(now) && !c.health.Overloaded() // pings to all would add to an overload
+	outOfTouch = (silent || unanswered) && c.p.ProbeInterval > 0
+	returned := c.reconcile.Stale.Observe(outOfTouch)
+	if returned {
+		c.reconcile.WantUserState()
+		c.syncSoon(now)
 	}
-	c.reconcile.WantUserState()
-	c.syncSoon(now)
-}
-
-func markFresh(m *member) {
-	if detailsOf(m).stale {
-		editDetails(m, func(r details) details { r.stale = false; return r })
-	}
-}
-
-func (c *Core) isStale(m *member, silent bool) bool {
-	return m != c.self && m.State() == swim.Alive && (silent || detailsOf(m).stale)
-}
-
-func staleEntry(m *member) swim.Entry {
-	suspect := m.Record().Copy()
-	suspect.State = swim.Suspect
-	return swim.Entry{Node: suspect}
-}
-
-// MarkStale marks the stale members among the entries of a comparison, as EntriesToSend does for a whole table.
-func (c *Core) MarkStale(now time.Time, entries []swim.Entry) {
-	silent := c.hasBeenSilent(now)
-	for i, e := range entries {
-		if m := c.table.Named(e.Node.Name); m != nil && c.isStale(m, silent) {
-			entries[i] = staleEntry(m)
-		}
-	}
+	return outOfTouch
 }
 
 // syncSoon brings the next regular round forward.
@@ -71,12 +40,48 @@ func (c *Core) syncSoon(now time.Time) {
 	}
 }
 
-// lacksStale reports whether r is another node's entry for a stale member, of which this node knows no more. Then this
-// node asks again soon, because it may have joined just after an outage.
-func (c *Core) lacksStale(r *wire.NodeState) bool {
-	if swim.State(r.State) != swim.Suspect || r.Incarnation != 0 {
+// MarkStale marks the stale members among the entries of a push/pull, and pings them.
+func (c *Core) MarkStale(now time.Time, entries []swim.Entry) {
+	c.checkContact(now)
+	for i, e := range entries {
+		if e.Node.State == swim.Alive && c.reconcile.Stale.Has(e.Node.Name) {
+			c.pingStale(now, &e.Node.Node)
+			suspect := e.Node.Copy()
+			suspect.State = swim.Suspect
+			entries[i] = swim.Entry{Node: suspect}
+		}
+	}
+}
+
+// PingStale pings all stale members. It reports whether acks may still come, for which the table for a joining node must wait.
+func (c *Core) PingStale(now time.Time) (waits bool) {
+	c.checkContact(now)
+	if c.reconcile.Stale.Len() == 0 {
 		return false
 	}
-	m := c.table.Find(r.Name)
-	return m == nil || detailsOf(m).stale
+	for _, m := range c.table.All() {
+		if m.State() == swim.Alive && c.reconcile.Stale.Has(m.Name()) {
+			c.pingStale(now, &m.Record().Node)
+			waits = true
+		}
+	}
+	return waits
+}
+
+func (c *Core) pingStale(now time.Time, n *swim.Node) {
+	seq, ok := c.reconcile.Stale.Ask(now, n.Name)
+	if ok {
+		c.fx.SendToNode(n, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: seq, Node: wire.Bytes(n.Name), Bare: true}))
+	}
+}
+
+// staleTarget returns a stale member that has not answered its ping, or nil. No other node will tell this one that the member
+// has gone, and its regular probe may be minutes away.
+func (c *Core) staleTarget(now time.Time) *member {
+	for name, ok := c.reconcile.Stale.NextSilent(now); ok; name, ok = c.reconcile.Stale.NextSilent(now) {
+		if m := c.table.Named(name); m != nil && c.mayProbe(m) {
+			return m
+		}
+	}
+	return nil
 }

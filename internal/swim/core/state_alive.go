@@ -27,7 +27,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 		return
 	}
 	if m != c.self {
-		markFresh(m)
+		c.reconcile.Stale.Remove(m.Name())
 		c.keepAccusable(now, a)
 	}
 	port := c.p.PortOf(a.Port)

@@ -157,6 +157,7 @@ func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 		c.seek(now, m)
 	}
 	c.watchedGone(now, m)
+	c.reconcile.Stale.Remove(n.Name)
 	c.heal.MemberGone(now, m)
 	c.setHealTimer(now)
 	if !c.rounds[roundReap].Scheduled() {

@@ -20,7 +20,10 @@ type Reconciler struct {
 	table *table.Table // its members are only read
 	rng   *rand.Rand
 
+	Stale Stale
+
 	rounds
+	repairAt     time.Time // see RepairIsDue; zero if no exchange is planned
 	cluster      swim.ClusterIDs
 	tombstones   map[uint32]tombstone // by rank
 	tablesSent   rate.Limiter         // see Refers
@@ -30,7 +33,7 @@ type Reconciler struct {
 
 // New returns a Reconciler without a cluster id.
 func New(p *swim.Params, members *table.Table, rng *rand.Rand) Reconciler {
-	return Reconciler{p: p, table: members, rng: rng}
+	return Reconciler{p: p, table: members, rng: rng, Stale: Stale{p: p, table: members, rng: rng}}
 }
 
 // ClusterIDs returns the ids of the cluster of this node.

@@ -3,11 +3,13 @@ package nodetest
 import (
 	"fmt"
 	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
@@ -75,4 +77,60 @@ func TestNodeThatJoinsAfterAnOutageSoonListsAll(t *testing.T) {
 			l.t.Errorf("%d members, want 26", n)
 		}
 	})
+}
+
+func TestLeaverStaysGoneAtAnySize(t *testing.T) {
+	testkit.Heavy(t)
+	for _, tt := range testkit.Sample(t, [][2]int{{3, 1}, {33, 1}, {64, 2}, {64, 5}, {64, 21}, {200, 1}, {200, 3}}, [][2]int{{33, 1}}) {
+		size, away := tt[0], tt[1]
+		t.Run(fmt.Sprint(away, " of ", size), func(t *testing.T) {
+			onLAN(t, size, func(l lan, all []*memberlist.Memberlist) {
+				var names []string
+				for _, list := range all[2 : 2+away] {
+					names = append(names, list.LocalNode().Name)
+				}
+				l.Partition(names)
+				time.Sleep(5 * time.Second)
+				all[1].Leave(time.Second)
+				all[1].Shutdown()
+				time.Sleep(2 * time.Minute)
+				l.Heal()
+				all[2].Join([]string{"10.0.0.1"})
+				for range 1000 {
+					if _, listed := all[0].Member("n1"); listed {
+						l.t.Fatal("n1 is back")
+					}
+					time.Sleep(time.Second / 10)
+				}
+				all = slices.Delete(all, 1, 2)
+				l.allList(all, size-1, "100 s after the partition")
+				l.start("n1", "10.0.0.1")
+				time.Sleep(time.Second)
+				l.allList(all, size, "a second after its restart")
+			})
+		})
+	}
+}
+
+func (l lan) allList(all []*memberlist.Memberlist, want int, when string) {
+	for _, list := range all {
+		if n := list.NumMembers(); n != want {
+			l.t.Errorf("%s: %v lists %d members, want %d", when, list, n, want)
+		}
+	}
+}
+
+func TestSeedThatWasCutOffNamesAllMembers(t *testing.T) {
+	testkit.Slow(t)
+	for _, size := range testkit.Sample(t, []int{16, 33, 200}, []int{16}) {
+		onLAN(t, size, func(l lan, _ []*memberlist.Memberlist) {
+			distant := memberlisttest.Faults{Latency: 100 * time.Millisecond}
+			l.SetLink("n3", memberlisttest.Any, distant)
+			l.SetLink(memberlisttest.Any, "n3", distant)
+			l.Partition([]string{"n1"})
+			time.Sleep(35 * time.Second)
+			l.Heal()
+			l.allList([]*memberlist.Memberlist{l.start("late", "10.0.0.2")}, size+1, "after Join")
+		})
+	}
 }

@@ -31,8 +31,7 @@ func (c *Core) SendEvent(now time.Time, e message.Event) bool {
 	c.acceptEvent(now, e, byGossip)
 	msg := e.Encode()
 	c.queueEvent(now, msg).Value.own = true
-	c.gossip.resend.add(ownEvent{msg, e.LTime, now})
-	c.resendEvents(now)
+	c.awaitReturn(now, &c.gossip.events, msg, time.Time{})
 	c.fx.Gossip = true
 	return true
 }

@@ -19,9 +19,6 @@ func (c *Core) HandleRecord(now time.Time, n *Node) {
 	} else {
 		c.running[n.Name] = n
 	}
-	if n.State == swim.Suspect {
-		c.resendEvents(now)
-	}
 	m := c.members[n.Name]
 	if m == nil {
 		return

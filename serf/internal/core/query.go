@@ -84,7 +84,11 @@ func (c *Core) SendQuery(now time.Time, q message.Query, expected []string) (id 
 	}
 	c.open[a.id], a.timer.Value = a, a
 	c.timers.Set(now, &a.timer, now.Add(a.pause/earlyLooks))
-	c.handleQuery(now, q.Encode(), 0)
+	msg := q.Encode()
+	c.handleQuery(now, msg, 0)
+	if q.Flags&message.FlagNoBroadcast == 0 {
+		c.awaitReturn(now, &c.gossip.queries, msg, a.deadline)
+	}
 	c.fx.Gossip = true
 	return a.id, true
 }

@@ -1,0 +1,64 @@
+package core
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/deadline"
+)
+
+// A short outage of this node's link can take all transmissions of its own event or query. Otherwise gossip soon brings
+// the message back. So a message that has not returned is queued once more.
+
+const (
+	// shortOutage is the longest outage that a message survives.
+	shortOutage = time.Second
+
+	// maxUnheard bounds the messages that wait for their return. Lanes repair a flood.
+	maxUnheard = 32
+)
+
+// unheard holds the last messages of this node that no other member has sent to it, the oldest first.
+type unheard struct {
+	messages []ownMessage
+	timer    deadline.Item[any]
+}
+
+type ownMessage struct {
+	queue   *queue
+	msg     []byte
+	due     time.Time
+	expires time.Time // as in payload
+}
+
+// awaitReturn follows the queueing of a message of this node.
+func (c *Core) awaitReturn(now time.Time, q *queue, msg []byte, expires time.Time) {
+	u := &c.gossip.unheard
+	if len(u.messages) == maxUnheard || c.nobodyListens() {
+		return
+	}
+	u.messages = append(u.messages, ownMessage{q, msg, now.Add(shortOutage + c.p.GossipInterval), expires})
+	c.timers.Set(now, &u.timer, u.messages[0].due)
+}
+
+func (u *unheard) heard(msg []byte) {
+	u.messages = slices.DeleteFunc(u.messages, func(own ownMessage) bool { return bytes.Equal(own.msg, msg) })
+}
+
+// repeatUnheard queues the messages that are due, unless gossip is behind and may not have sent them yet.
+func (c *Core) repeatUnheard(now time.Time) {
+	u := &c.gossip.unheard
+	for len(u.messages) > 0 && !u.messages[0].due.After(now) {
+		own := u.messages[0]
+		u.messages = u.messages[1:]
+		expired := !own.expires.IsZero() && now.After(own.expires)
+		if !expired && own.queue.Len() < min(maxUnheard, c.keptDepth()) {
+			c.enqueue(own.queue, own.msg).Value.expires = own.expires
+			c.fx.Gossip = true
+		}
+	}
+	if len(u.messages) > 0 {
+		c.timers.Set(now, &u.timer, u.messages[0].due)
+	}
+}
