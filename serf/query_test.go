@@ -251,21 +251,16 @@ func TestRemindersOfManyQueriesAreBounded(t *testing.T) {
 	})
 }
 
-// A new suspicion in the step of Respond puts resent events before the answer.
+// The effects of Respond can hold other packets before the answer.
 func TestAnswerIsSentBeforeOtherPacketsOfItsStep(t *testing.T) {
 	run(t, func(c cluster) {
 		o, asker := c.observe(), invented("asker", 2)
 		o.below().NotifyJoin(asker)
-		c.must(o.UserEvent("event", nil, false))
 		drain(o.events)
 		o.below().NotifyMsg((&message.Query{SourceNode: asker.Name, Addr: asker.Addr, Port: asker.Port, Timeout: time.Second}).Encode())
 		q := drain(o.events)[0].(*Query)
-		suspect := invented("suspect", 3)
-		suspect.State = memberlist.StateSuspect
 		o.mu.Lock()
-		for _, n := range coreNodes([]*memberlist.Node{asker, suspect}) {
-			o.core.HandleRecord(time.Now(), n)
-		}
+		o.core.Leave(time.Now())
 		o.mu.Unlock()
 		c.must(q.Respond([]byte("answer")))
 		if sent := drain(o.packets); len(sent) != 2 || sent[0].Hex[0] != message.TypeResponse {

@@ -41,6 +41,10 @@ func TestMissedRefutationIsRepeated(t *testing.T) {
 			if got := accuser.Core.Member(accused.Name).State; got != swim.Suspect {
 				t.Fatalf("seed %d: the accuser has not missed the refutation: %s", seed, got)
 			}
+			c.Run(900 * time.Millisecond)
+			c.Net.Cut(accused.i, accuser.i) // it misses the last copy too, which follows after 1.2 s
+			c.Run(100 * time.Millisecond)
+			c.Net.Heal()
 			c.Run(5 * time.Minute)
 			c.must(t)
 		}

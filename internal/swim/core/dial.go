@@ -12,7 +12,7 @@ type pendingDial struct {
 	to    swim.Endpoint
 	peek  bool
 	began time.Time
-	asker any // for DialPing: the lossStream, *probe, *lastLook, *alarm or *departure that needs the answer; for DialPushPull: a suspectSync or nil
+	asker any // for DialPing: the lossStream, *probe, *lastLook, *alarm or *departure that needs the answer; for DialPushPull: a suspectSync, a repair or nil
 }
 
 // dials holds the streams that have not ended.
@@ -42,7 +42,7 @@ func (c *Core) Dialed(now time.Time, id swim.DialID, ok bool) {
 	case swim.DialPing:
 		c.streamPinged(now, d.asker, ok)
 	case swim.DialPushPull:
-		if d.peek {
+		if d.peek || d.asker == (repair{}) {
 			return // not part of a round, because rounds must not wait for a non-member: see updateFromNonMember
 		}
 		if s, withSuspect := d.asker.(suspectSync); withSuspect {

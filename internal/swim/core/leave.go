@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/swim/gossip"
 	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -119,10 +118,10 @@ func (c *Core) leaveUnheard() bool {
 
 // UntilLastRepeat returns how long this node must run for its leave message to survive a short outage.
 func (c *Core) UntilLastRepeat(now time.Time) time.Duration {
-	if !c.leaveUnheard() {
+	if !c.leaveUnheard() || !c.rounds[roundRepeat].Scheduled() {
 		return 0
 	}
-	return c.own.announced.Add(c.gossipTick() + gossip.ShortOutage).Sub(now)
+	return c.pacer.LastRepeat(c.own.announced).Sub(now)
 }
 
 // Anybody can send a leave message in the name of a member. So this node passes a leave message on at

@@ -126,7 +126,9 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		c.health.StrayAck(received, m.SeqNo)
 		c.pacer.LaneAck(received, m.SeqNo)
 		c.loss.Acked(now, m.SeqNo)
-		c.reconcile.Stale.Acked(m.SeqNo)
+		if !m.Left {
+			c.reconcile.Stale.Acked(m.SeqNo)
+		}
 	case *probe:
 		c.probeAcked(now, received, what, &in.From, m)
 	case *lastLook:

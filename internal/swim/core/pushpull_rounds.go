@@ -128,10 +128,14 @@ func (c *Core) ShareState(now time.Time, names []string) {
 // its partner may be cut off too.
 func (c *Core) repairBroadcasts(now time.Time) {
 	due := c.reconcile.RepairIsDue(now)
-	if !due || c.health.Overloaded() {
+	if !due || c.leaving || c.health.Overloaded() {
 		return
 	}
 	for _, m := range c.pushPullTargets(now, 1) {
-		c.ShareState(now, []string{m.Name()})
+		compare := c.table.Live() > swim.FewMembers
+		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint(), Compare: compare, User: true}, repair{})
 	}
 }
+
+// repair is the asker of that push/pull.
+type repair struct{}

@@ -39,7 +39,8 @@ func (c *Core) planRepeat(now time.Time) {
 // repeatOwnUpdate sends this node's last update to a few more members, unless gossip is still sending it.
 func (c *Core) repeatOwnUpdate(now time.Time) {
 	c.planRepeat(now)
-	if c.self.Update != nil {
+	atLimit := roomAbove(now, c.incarnation) < refuteRoom // each copy could then hide a crash for a second: see keepAccusable
+	if c.self.Update != nil || atLimit {
 		return
 	}
 	for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return c.listens(now, m) && !m.Gone() && c.heard(now, m) }) {
@@ -47,7 +48,6 @@ func (c *Core) repeatOwnUpdate(now time.Time) {
 		case !c.leaving:
 			c.tellSelf(m)
 		case c.leaveUnheard():
-			c.ownLeave.sent = now
 			c.tellLeave(m)
 		}
 	}
@@ -128,6 +128,7 @@ func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
 		return
 	}
 	c.announce(now)
+	c.timers.Remove(&c.rounds[roundRepeat]) // this is a repeat already
 	if a := c.table.Find(accuser); a != nil && a != c.self && !a.Gone() {
 		c.tellSelf(a)
 	}

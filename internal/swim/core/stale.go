@@ -24,7 +24,7 @@ func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
 	silent := c.health.Silence(now) > max(c.p.GossipToDead, silentProbes*c.p.ProbeInterval)
 	unanswered := c.health.ProbesInVain(now) && !c.health.Overloaded() // pings to all would add to an overload
 	outOfTouch = (silent || unanswered) && c.p.ProbeInterval > 0
-	returned := c.reconcile.Stale.Observe(outOfTouch)
+	returned := c.reconcile.Stale.Observe(now, outOfTouch)
 	if returned {
 		c.reconcile.WantUserState()
 		c.syncSoon(now)
@@ -45,7 +45,7 @@ func (c *Core) MarkStale(now time.Time, entries []swim.Entry) {
 	c.checkContact(now)
 	for i, e := range entries {
 		if e.Node.State == swim.Alive && c.reconcile.Stale.Has(e.Node.Name) {
-			c.pingStale(now, &e.Node.Node)
+			c.pingStale(now, c.table.Peek(e.Node.Name))
 			suspect := e.Node.Copy()
 			suspect.State = swim.Suspect
 			entries[i] = swim.Entry{Node: suspect}
@@ -61,18 +61,27 @@ func (c *Core) PingStale(now time.Time) (waits bool) {
 	}
 	for _, m := range c.table.All() {
 		if m.State() == swim.Alive && c.reconcile.Stale.Has(m.Name()) {
-			c.pingStale(now, &m.Record().Node)
+			c.pingStale(now, m)
 			waits = true
 		}
 	}
 	return waits
 }
 
-func (c *Core) pingStale(now time.Time, n *swim.Node) {
-	seq, ok := c.reconcile.Stale.Ask(now, n.Name)
-	if ok {
-		c.fx.SendToNode(n, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: seq, Node: wire.Bytes(n.Name), Bare: true}))
+func (c *Core) pingStale(now time.Time, m *member) {
+	if !c.heard(now, m) { // an invented member may have the address of a third party
+		return
 	}
+	seq, ok := c.reconcile.Stale.Ask(now, m.Name())
+	if ok {
+		c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: seq, Node: wire.Bytes(m.Name()), Bare: true}))
+	}
+}
+
+// lacksStale reports whether r is another node's entry for a stale member that this node does not know. Then this
+// node asks again soon, because that member may only have answered too late.
+func (c *Core) lacksStale(r *wire.NodeState) bool {
+	return swim.State(r.State) == swim.Suspect && r.Incarnation == 0 && c.table.Find(r.Name) == nil
 }
 
 // staleTarget returns a stale member that has not answered its ping, or nil. No other node will tell this one that the member

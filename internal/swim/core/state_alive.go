@@ -27,7 +27,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 		return
 	}
 	if m != c.self {
-		c.reconcile.Stale.Remove(m.Name())
+		c.reconcile.Stale.HeardOf(m.Name())
 		c.keepAccusable(now, a)
 	}
 	port := c.p.PortOf(a.Port)

@@ -90,7 +90,7 @@ const lookers = 8
 func (c *Core) streamWait(now time.Time, m *member) time.Duration {
 	sp := detailsOf(m).suspicion
 	mayHaveCrashed := len(sp.witnesses) > 0 // then a refusal ends the look sooner
-	mayAnswer := len(sp.confirmers) < sp.k || sp.spared > 0
+	mayAnswer := len(sp.confirmers) < max(1, sp.k) || sp.spared > 0
 	earlyVerdict := sp.declaredDead && now.Before(sp.earliestVerdict(&c.p))
 	needsOwnProof := mayAnswer || earlyVerdict || c.keyed(m) // no liar may remove a member with a key that answers
 	if mayHaveCrashed || needsOwnProof || sp.accusedBy(c.p.Name) || !c.p.PingsOverStream(&m.Record().Node) {

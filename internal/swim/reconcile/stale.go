@@ -30,7 +30,7 @@ type stalePing struct {
 const maxStalePings = 1024
 
 // Observe makes all members stale when this node loses touch. It reports whether the node has just regained it.
-func (s *Stale) Observe(outOfTouch bool) (returned bool) {
+func (s *Stale) Observe(now time.Time, outOfTouch bool) (returned bool) {
 	was := s.outOfTouch
 	s.outOfTouch = outOfTouch
 	if outOfTouch && !was {
@@ -41,7 +41,11 @@ func (s *Stale) Observe(outOfTouch bool) (returned bool) {
 			}
 		}
 	}
-	return was && !outOfTouch
+	returned = was && !outOfTouch
+	if returned { // a ping that was lost meanwhile says nothing about its member
+		s.pings = slices.DeleteFunc(s.pings, func(p stalePing) bool { return now.Sub(p.sent) >= s.p.ProbeTimeout })
+	}
+	return returned
 }
 
 // Has reports whether a member is stale.
@@ -50,7 +54,14 @@ func (s *Stale) Has(name string) bool { return s.names[name] }
 // Len returns the number of stale members.
 func (s *Stale) Len() int { return len(s.names) }
 
-// Remove follows a sign that a member is alive, or gone.
+// HeardOf follows another node's message that a member is alive. That node may be cut off together with this one.
+func (s *Stale) HeardOf(name string) {
+	if !s.outOfTouch {
+		s.Remove(name)
+	}
+}
+
+// Remove follows the answer of a member, or its end.
 func (s *Stale) Remove(name string) {
 	if !s.names[name] {
 		return

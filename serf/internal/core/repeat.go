@@ -19,7 +19,7 @@ const (
 	maxUnheard = 32
 )
 
-// unheard holds the last messages of this node that no other member has sent to it, the oldest first.
+// unheard holds the messages of this node that no other member has sent to it, the oldest first.
 type unheard struct {
 	messages []ownMessage
 	timer    deadline.Item[any]
@@ -28,7 +28,7 @@ type unheard struct {
 type ownMessage struct {
 	queue   *queue
 	msg     []byte
-	due     time.Time
+	sent    time.Time
 	expires time.Time // as in payload
 }
 
@@ -38,8 +38,12 @@ func (c *Core) awaitReturn(now time.Time, q *queue, msg []byte, expires time.Tim
 	if len(u.messages) == maxUnheard || c.nobodyListens() {
 		return
 	}
-	u.messages = append(u.messages, ownMessage{q, msg, now.Add(shortOutage + c.p.GossipInterval), expires})
-	c.timers.Set(now, &u.timer, u.messages[0].due)
+	u.messages = append(u.messages, ownMessage{q, msg, now, expires})
+	c.timers.Set(now, &u.timer, c.repeatDue(u.messages[0]))
+}
+
+func (c *Core) repeatDue(own ownMessage) time.Time {
+	return own.sent.Add(shortOutage + c.p.GossipInterval)
 }
 
 func (u *unheard) heard(msg []byte) {
@@ -49,16 +53,17 @@ func (u *unheard) heard(msg []byte) {
 // repeatUnheard queues the messages that are due, unless gossip is behind and may not have sent them yet.
 func (c *Core) repeatUnheard(now time.Time) {
 	u := &c.gossip.unheard
-	for len(u.messages) > 0 && !u.messages[0].due.After(now) {
+	for len(u.messages) > 0 && !c.repeatDue(u.messages[0]).After(now) {
 		own := u.messages[0]
 		u.messages = u.messages[1:]
 		expired := !own.expires.IsZero() && now.After(own.expires)
-		if !expired && own.queue.Len() < min(maxUnheard, c.keptDepth()) {
+		behind := c.gossip.flood.ends.After(own.sent) || own.queue.Len() >= min(maxUnheard, c.keptDepth())
+		if !expired && !behind {
 			c.enqueue(own.queue, own.msg).Value.expires = own.expires
 			c.fx.Gossip = true
 		}
 	}
 	if len(u.messages) > 0 {
-		c.timers.Set(now, &u.timer, u.messages[0].due)
+		c.timers.Set(now, &u.timer, c.repeatDue(u.messages[0]))
 	}
 }
