@@ -24,7 +24,19 @@ var verbs = map[string]int{
 	"udp":       1,  // the same for UDP alone
 	"pause":     1,
 	"partition": -1,
+	"meta":      -1, // these change their metadata
+	"outage":    1,  // begins with one of the calls
 }
+
+var calls = []string{"meta", "send", "leave", "join"}
+
+// thresholds are the sizes at which the product changes its ways.
+var thresholds = []int{10, 32, 64, 100, 128}
+
+const (
+	smallDay   = 32 // the most members of a day of full length
+	largestDay = 200
+)
 
 // settings has the choices of a day's first line. The empty one is the default.
 var settings = map[string][]string{
@@ -36,10 +48,11 @@ var settings = map[string][]string{
 	"state":    {"", "", "dir"},       // of view
 	"writes":   {"", "rare"},
 	"lease":    {"", "10s", "10s", "10s"}, // of view, whose heartbeats take half of the CPU time by default
+	"old":      {"", "ignore"},            // serf's events from before a join
 }
 
 func parse(text string) (*scenario.Case, error) {
-	l := scenario.Language{Verbs: verbs, Words: []string{"in", "out"}, Settings: map[string]func(string) error{}}
+	l := scenario.Language{Verbs: verbs, Words: append([]string{"in", "out"}, calls...), Settings: map[string]func(string) error{}}
 	for name, values := range settings {
 		l.Settings[name] = func(v string) error {
 			if !slices.Contains(values, v) {
@@ -56,7 +69,13 @@ func parse(text string) (*scenario.Case, error) {
 		return nil, errors.New("a day needs two nodes or more, and has neither clusters= nor loss=")
 	}
 	for _, f := range day.Faults {
-		lacksDuration := verbs[f.Verb] != 0 && f.Lasts <= 0
+		if (f.Verb == "outage") != slices.Contains(calls, f.Word) {
+			return nil, fmt.Errorf("%v: an outage, and no other event, needs one of %q", f, calls)
+		}
+		if verbs[f.Verb] != 0 && len(f.Nodes) == 0 {
+			return nil, fmt.Errorf("%v: needs a host", f)
+		}
+		lacksDuration := verbs[f.Verb] != 0 && f.Verb != "meta" && f.Lasts <= 0
 		if lacksDuration || f.At < 0 || f.At > day.Ends || f.Share > 1 {
 			return nil, fmt.Errorf("%v: needs for=, a time up to ends=, and a share up to 1", f)
 		}
@@ -66,17 +85,66 @@ func parse(text string) (*scenario.Case, error) {
 
 func oneOf[T any](rng *rand.Rand, values ...T) T { return values[rng.IntN(len(values))] }
 
-// randomDay leaves most kinds of events out, so that the others meet often.
+func upTo(rng *rand.Rand, d time.Duration) time.Duration {
+	return time.Duration(1+rng.Int64N(d.Milliseconds())) * time.Millisecond
+}
+
+// randomDay draws the day of a seed. The kinds of days take turns, so that a short range of seeds
+// has them all: every second day has calls, and every eighth a size from sizeInTurn.
 func randomDay(seed uint64) *scenario.Case {
 	rng := simnet.NewRand(seed, 9<<60)
 	day := &scenario.Case{Seed: seed, Clusters: 1, Ends: oneOf[time.Duration](rng, 3, 5, 8) * time.Minute, Settings: map[string]string{}}
 	day.Nodes = 2 + rng.IntN(oneOf(rng, 3, 5, 7, 7, 7, 7, 11, 31))
+	if seed%8 == 0 {
+		day.Nodes = sizeInTurn(rng, seed/8-1)
+	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		if name == "old" { // see addCalls
+			continue
+		}
 		if v := oneOf(rng, settings[name]...); v != "" {
 			day.Settings[name] = v
 		}
 	}
-	kinds := append(slices.Sorted(maps.Keys(verbs)), "lossy", "lossy") // it has the most forms
+	if day.Nodes > smallDay { // saves CPU time
+		day.Ends = 150 * time.Second
+		day.Settings["lease"] = "10s"
+	}
+	if day.Nodes > 3*smallDay {
+		day.Settings["writes"] = "rare"
+	}
+	addEvents(rng, day)
+	if seed%2 == 0 {
+		addCalls(rng, day)
+	}
+	if seed%4 == 0 && day.Nodes > 4 {
+		addGroup(rng, day)
+	}
+	slices.SortStableFunc(day.Faults, func(a, b scenario.Fault) int { return cmp.Compare(a.At, b.At) })
+	return day
+}
+
+// sizeInTurn returns a size just above each threshold, then any large size, and then the same
+// with sizes at or just below the thresholds.
+func sizeInTurn(rng *rand.Rand, turn uint64) int {
+	steps := uint64(len(thresholds) + 1)
+	step, round := int(turn%steps), turn/steps
+	switch {
+	case step == len(thresholds):
+		return oneOf(rng, largestDay, smallDay+rng.IntN(largestDay-smallDay))
+	case round%2 == 0:
+		return thresholds[step] + 1 + rng.IntN(3)
+	}
+	return thresholds[step] - rng.IntN(2)
+}
+
+// addEvents leaves most kinds of events out, so that the others meet often.
+func addEvents(rng *rand.Rand, day *scenario.Case) {
+	kinds := []string{"delay", "kill", "lossy", "partition", "pause", "rollout", "rotate", "scale", "udp"}
+	kinds = append(kinds, "lossy", "lossy") // it has the most forms
+	if day.Nodes > 2*smallDay {             // a rollout takes 6 s or more for each member
+		kinds[slices.Index(kinds, "rollout")] = "scale"
+	}
 	rng.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
 	kinds = kinds[:2+rng.IntN(4)]
 	for i := range len(kinds) + rng.IntN(3) {
@@ -91,15 +159,43 @@ func randomDay(seed uint64) *scenario.Case {
 			day.Faults = append(day.Faults, scenario.Fault{At: at, Verb: "rotate"})
 		}
 	}
-	slices.SortStableFunc(day.Faults, func(a, b scenario.Fault) int { return cmp.Compare(a.At, b.At) })
-	return day
+}
+
+// addCalls adds changes of metadata, short outages, and joins that ignore old events.
+func addCalls(rng *rand.Rand, day *scenario.Case) {
+	if day.Settings["messages"] == "serf" && rng.IntN(3) > 0 {
+		day.Settings["old"] = "ignore"
+	}
+	for range 1 + rng.IntN(3) {
+		hosts := rng.Perm(day.Nodes)[:oneOf(rng, 1, 1, 1+rng.IntN(day.Nodes))]
+		day.Faults = append(day.Faults, scenario.Fault{At: upTo(rng, day.Ends), Verb: "meta", Nodes: hosts})
+	}
+	for range 2 + rng.IntN(4) {
+		const shortest = 10 * time.Millisecond
+		longest := oneOf(rng, 50*time.Millisecond, 300*time.Millisecond, time.Second, 2*time.Second)
+		day.Faults = append(day.Faults, scenario.Fault{
+			At:    upTo(rng, day.Ends),
+			Verb:  "outage",
+			Nodes: []int{rng.IntN(day.Nodes)},
+			Lasts: max(shortest, upTo(rng, longest)),
+			Word:  oneOf(rng, calls...),
+		})
+	}
+}
+
+// addGroup cuts a minority off together. Meanwhile another member stops, and stays away until
+// after the group's return.
+func addGroup(rng *rand.Rand, day *scenario.Case) {
+	hosts := rng.Perm(day.Nodes)
+	size := oneOf(rng, 1, 2, day.Nodes/3, (day.Nodes-2)/2)
+	cut := scenario.Fault{At: upTo(rng, day.Ends/5), Verb: "partition", Nodes: hosts[:size], Lasts: upTo(rng, 2*time.Minute)}
+	stop := scenario.Fault{At: cut.At + upTo(rng, cut.Lasts), Verb: oneOf(rng, "scale", "kill"), Nodes: []int{hosts[size]}}
+	stop.Lasts = cut.At + cut.Lasts + 30*time.Second - stop.At
+	day.Faults = append(day.Faults, cut, stop)
 }
 
 func randomEvent(rng *rand.Rand, day *scenario.Case, verb string) scenario.Fault {
-	upTo := func(d time.Duration) time.Duration {
-		return time.Duration(1+rng.Int64N(d.Milliseconds())) * time.Millisecond
-	}
-	f := scenario.Fault{At: upTo(day.Ends / 2), Verb: verb}
+	f := scenario.Fault{At: upTo(rng, day.Ends/2), Verb: verb}
 	hosts := verbs[verb]
 	if hosts == 0 {
 		return f
@@ -108,19 +204,19 @@ func randomEvent(rng *rand.Rand, day *scenario.Case, verb string) scenario.Fault
 		hosts = oneOf(rng, 1, 1+rng.IntN(day.Nodes-1))
 	}
 	f.Nodes = rng.Perm(day.Nodes)[:hosts]
-	f.Lasts = oneOf(rng, upTo(10*time.Second), upTo(day.Ends-f.At), day.Ends-f.At)
+	f.Lasts = oneOf(rng, upTo(rng, 10*time.Second), upTo(rng, day.Ends-f.At), day.Ends-f.At)
 	switch verb {
 	case "delay":
-		f.By = upTo(900 * time.Millisecond)
+		f.By = upTo(rng, 900*time.Millisecond)
 	case "lossy":
 		f.Share, f.Word = oneOf(rng, 0.02, 0.3, 0.5, 0.7, 0.8, 0.8), oneOf(rng, "", "in", "out")
 	case "udp":
 		f.Share, f.Word = oneOf(rng, 0.7, 1), oneOf(rng, "", "in", "out")
 	case "pause":
-		f.Lasts = upTo(oneOf(rng, 5*time.Second, time.Minute))
+		f.Lasts = upTo(rng, oneOf(rng, 5*time.Second, time.Minute))
 	case "partition":
 		if rng.IntN(2) == 0 { // long enough to be reported
-			f.At = upTo(30 * time.Second)
+			f.At = upTo(rng, 30*time.Second)
 			f.Lasts = day.Ends - f.At
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/sim/scenario"
 	"github.com/swimguard/memberlist/serf"
@@ -21,16 +20,15 @@ const (
 	lockedOut       = "finer: locked out"
 	silentSplit     = "finer: silent split"
 	cleanLeave      = "finer: leave"
+	messageSurvives = "finer: a message after an outage"
 )
 
 // lasts is called each second. It reports whether something has been wrong for 30 s more than it has been right.
 func (w *world) lasts(what any, wrong bool) bool {
-	if wrong {
-		w.strikes[what]++
-	} else if w.strikes[what] > 0 {
-		w.strikes[what]--
-	}
-	return wrong && w.strikes[what] > 30
+	s := w.strikes[what]
+	lasts := s.lasts(wrong)
+	w.strikes[what] = s
+	return lasts
 }
 
 func (w *world) checkFiner() {
@@ -113,14 +111,20 @@ func (w *world) checkReadiness(answering []*replica) {
 }
 
 func (w *world) checkLists(answering []*replica) {
+	suspected := make([]bool, len(w.replicas))
+	for _, r := range answering {
+		suspected[r.number] = w.isOftenSuspected(r)
+	}
 	for _, at := range answering {
-		listed, owners := at.list.Members(), at.shards.Snapshot().Members()
 		for _, r := range answering {
-			isIt := func(n *memberlist.Node) bool { return n.Name == r.name }
-			isListed, hasKeys := slices.ContainsFunc(listed, isIt), slices.ContainsFunc(owners, isIt)
-			mayLackKeys := w.isOftenSuspected(r) || w.isOftenSuspected(at)
-			isRight := isListed && (hasKeys || mayLackKeys)
-			if w.flaps(r, at) || !w.lasts([2]*replica{at, r}, !isRight) {
+			p := at.peer(r)
+			isListed := p.node != nil
+			mayLackKeys := suspected[r.number] || suspected[at.number]
+			isRight := isListed && (p.hasKeys || mayLackKeys)
+			if isRight && p.unlisted == 0 {
+				continue
+			}
+			if w.flaps(r, at) || !p.unlisted.lasts(!isRight) {
 				continue
 			}
 			if isListed {
@@ -133,7 +137,8 @@ func (w *world) checkLists(answering []*replica) {
 }
 
 func (w *world) checkCaches(answering []*replica) {
-	answers := func(r *replica) bool { return slices.Contains(answering, r) }
+	isAnswering := w.byNumber(answering)
+	answers := func(r *replica) bool { return isAnswering[r.number] }
 	for _, r := range w.running() {
 		faults := w.faultsOf(r.host, w.now()-2*time.Minute)
 		onlySendsBadly := len(faults) == 1 && faults[0].Verb == "lossy" && faults[0].Word == "out" && r.ready < faults[0].At
@@ -205,7 +210,7 @@ func (w *world) checkLeader() {
 			since = min(since, r.ended-10*time.Second)
 		}
 	}
-	for range w.day.Faults { // back to the beginning of the faults that overlap
+	for range w.injected { // back to the beginning of the faults that overlap
 		for _, f := range w.faults(since) {
 			since = min(since, f.At-10*time.Second)
 			for _, host := range f.Nodes {
@@ -268,11 +273,11 @@ func (w *world) leftCleanly(r *replica) bool {
 func (w *world) checkLeavers() {
 	const leaveTime = 5 * time.Second
 	for _, r := range w.replicas {
-		if w.now()-r.ended < leaveTime || w.newest(r.name) != r || !w.leftCleanly(r) {
+		if w.now()-r.ended < leaveTime || r.replaced || !w.leftCleanly(r) {
 			continue
 		}
 		for _, at := range w.running() {
-			if names(at.list.Members())[r.name] {
+			if at.peer(r).node != nil {
 				w.violate(cleanLeave, "%v has left at %v, and %v lists it", r, r.ended, at)
 			}
 		}

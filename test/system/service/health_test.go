@@ -27,11 +27,28 @@ func (w *world) hits(f scenario.Fault, host int) bool {
 
 // staysWithMajority reports whether one side of a partition has most hosts, and most of the processes that run.
 func (w *world) staysWithMajority(f scenario.Fault, named bool) bool {
+	key := side{&f.Nodes[0], named, min(w.now(), f.At+f.Lasts)}
+	stays, isKnown := w.majorities[key]
+	if !isKnown {
+		stays = w.isMajority(f, named, key.at)
+		w.majorities[key] = stays
+	}
+	return stays
+}
+
+// side is one side of a partition at some time.
+type side struct {
+	hosts *int // identifies the partition
+	named bool
+	at    time.Duration
+}
+
+func (w *world) isMajority(f scenario.Fault, named bool, at time.Duration) bool {
 	hosts := len(f.Nodes)
 	if !named {
 		hosts = w.day.Nodes - hosts
 	}
-	at, here, all := min(w.now(), f.At+f.Lasts), 0, 0
+	here, all := 0, 0
 	for _, r := range w.replicas {
 		if r.started > at || r.ended <= at {
 			continue
@@ -46,7 +63,7 @@ func (w *world) staysWithMajority(f scenario.Fault, named bool) bool {
 
 // hadFault reports whether the host of a replica has had a fault since then.
 func (w *world) hadFault(r *replica, since time.Duration) bool {
-	return slices.ContainsFunc(w.day.Faults, func(f scenario.Fault) bool {
+	return slices.ContainsFunc(w.injected, func(f scenario.Fault) bool {
 		return f.At <= w.now() && f.At+f.Lasts > since && w.hits(f, r.host)
 	})
 }
@@ -94,9 +111,20 @@ func (w *world) healthy() []*replica {
 	return slices.DeleteFunc(faultless, func(r *replica) bool { return r.joined == never })
 }
 
-// isCutOff reports whether a replica is frozen or cut off now, as seen from a healthy one.
-func (w *world) isCutOff(r, from *replica) bool {
-	return slices.ContainsFunc(w.faults(w.now()), func(f scenario.Fault) bool {
-		return isOutage(f) && slices.Contains(f.Nodes, r.host) != slices.Contains(f.Nodes, from.host)
-	})
+// cutOffFrom says for each host whether it is frozen or cut off now, as seen from a healthy replica.
+func (w *world) cutOffFrom(from *replica) []bool {
+	cutOff := make([]bool, w.day.Nodes)
+	for _, f := range w.faults(w.now()) {
+		if !isOutage(f) {
+			continue
+		}
+		named := make([]bool, w.day.Nodes)
+		for _, host := range f.Nodes {
+			named[host] = true
+		}
+		for host := range cutOff {
+			cutOff[host] = cutOff[host] || named[host] != named[from.host]
+		}
+	}
+	return cutOff
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"time"
@@ -21,6 +22,10 @@ const (
 	removed      = "page: a failed member is removed"
 	listed       = "page: a healthy member is listed"
 	neverRemoved = "page: a healthy member stays"
+	staysGone    = "page: a member stays gone"
+	metaKnown    = "page: metadata is known"
+	metaSurvives = "page: metadata after an outage"
+	noOldEvent   = "page: no old event"
 	delivered    = "page: a message arrives"
 	neverMissed  = "page: no call of Missed"
 	newLeader    = "page: a new leader"
@@ -33,26 +38,21 @@ const (
 
 const (
 	deliveryTime = 30 * time.Second
+	oldAge       = 10 * time.Second // of an event at the start of a process
 	flapTime     = 10 * time.Minute
 )
 
 // ledger is what the page's checks remember.
 type ledger struct {
-	waiting  map[promise]time.Duration // since when
-	owed     map[delivery]bool
-	received map[delivery]bool
-	missed   map[delivery]bool // has explained a call of Missed
-	token    uint64
-	holder   *replica      // of token
-	ledAt    time.Duration // when there was a leader last
-	reported bool          // the present partition
-	hidden   time.Duration // when flap damping last hid a healthy replica
-}
-
-// promise is a line of the page, as it applies to one replica or to two.
-type promise struct {
-	line      string
-	at, about *replica
+	leaderless wait
+	owed       map[delivery]bool
+	received   map[delivery]bool
+	missed     map[delivery]bool // has explained a call of Missed
+	token      uint64
+	holder     *replica      // of token
+	ledAt      time.Duration // when there was a leader last
+	reported   bool          // the present partition
+	hidden     time.Duration // when flap damping last hid a healthy replica
 }
 
 type delivery struct {
@@ -61,7 +61,7 @@ type delivery struct {
 }
 
 func newLedger() ledger {
-	return ledger{waiting: map[promise]time.Duration{}, owed: map[delivery]bool{}, received: map[delivery]bool{}, missed: map[delivery]bool{}}
+	return ledger{owed: map[delivery]bool{}, received: map[delivery]bool{}, missed: map[delivery]bool{}}
 }
 
 // limit chooses between the two times of a line.
@@ -72,27 +72,10 @@ func (w *world) limit(lan, wan time.Duration) time.Duration {
 	return lan
 }
 
-// overdue is called each second. It reports whether a promise has been open for its limit, without a break.
-func (w *world) overdue(p promise, open bool, limit time.Duration) bool {
-	if !open {
-		delete(w.ledger.waiting, p)
-		return false
-	}
-	if _, waits := w.ledger.waiting[p]; !waits {
-		w.ledger.waiting[p] = w.now()
-	}
-	return w.now()-w.ledger.waiting[p] >= limit
-}
+func (w *world) removalTime() time.Duration { return w.limit(40*time.Second, 5*time.Minute) }
 
 // newest returns the last replica with that name, or nil.
-func (w *world) newest(name string) *replica {
-	for _, r := range slices.Backward(w.replicas) {
-		if r.name == name {
-			return r
-		}
-	}
-	return nil
-}
+func (w *world) newest(name string) *replica { return w.byName[name] }
 
 func (w *world) checkPage() {
 	for _, r := range w.running() {
@@ -101,8 +84,10 @@ func (w *world) checkPage() {
 		}
 	}
 	healthy := w.healthy()
+	isHealthy := w.byNumber(healthy)
 	for _, at := range w.running() {
-		w.checkMembers(at, healthy)
+		w.checkFailed(at, isHealthy[at.number])
+		w.checkMembers(at, isHealthy)
 		w.checkReady(at, healthy)
 	}
 	w.checkDeliveries(healthy)
@@ -117,48 +102,88 @@ func names(nodes []*memberlist.Node) map[string]bool {
 	return all
 }
 
-// checkMembers checks Members and ring of the replica at.
-func (w *world) checkMembers(at *replica, healthy []*replica) {
-	relies := slices.Contains(healthy, at)
-	members, owners := names(at.list.Members()), names(at.shards.Snapshot().Members())
+// checkFailed checks that Members and ring of the replica at lack those that have failed.
+func (w *world) checkFailed(at *replica, relies bool) {
+	now, limit, cutOff := w.now(), w.removalTime(), w.cutOffFrom(at)
+	var failed share
 	for _, r := range w.replicas {
-		if r == at || w.newest(r.name) != r {
+		if r == at || r.replaced {
 			continue
 		}
-		if r.ended != never || w.isCutOff(r, at) {
-			w.shares.count(removed, relies)
+		p := at.peer(r)
+		hasFailed := r.ended != never || cutOff[r.host]
+		if hasFailed {
+			failed.count(relies)
 		}
-		mustGo := relies && (r.ended != never || w.isCutOff(r, at))
-		lingers := members[r.name] || owners[r.name]
-		isDue := w.overdue(promise{removed, at, r}, mustGo, w.limit(40*time.Second, 5*time.Minute))
-		if isDue && lingers {
-			w.violate(removed, "%v has stopped or is cut off, and %v still has it: in Members %v, in ring %v", r, at, members[r.name], owners[r.name])
+		isDue := p.failed.overdue(now, relies && hasFailed, limit)
+		if isDue && (p.node != nil || p.hasKeys) {
+			w.violate(removed, "%v has stopped or is cut off, and %v still has it: in Members %v, in ring %v", r, at, p.node != nil, p.hasKeys)
 		}
+	}
+	w.shares.add(removed, failed)
+}
 
-		mustShow := relies && slices.Contains(healthy, r)
-		if r.stopping == never {
-			w.shares.count(listed, mustShow)
-			w.shares.count(neverRemoved, mustShow && members[r.name])
+// checkMembers checks that Members and ring of the replica at have the healthy ones, with their metadata.
+func (w *world) checkMembers(at *replica, isHealthy []bool) {
+	now, usualLimit := w.now(), w.limit(30*time.Second, time.Minute)
+	var shown, kept, changed share
+	for _, r := range w.replicas {
+		if r == at || r.replaced {
+			continue
 		}
-		isMissing := mustShow && !(members[r.name] && owners[r.name])
-		limit := w.limit(30*time.Second, time.Minute)
-		if at.failures[r.name] >= 3 {
+		p := at.peer(r)
+		mustShow := isHealthy[at.number] && isHealthy[r.number]
+		p.listedHealthy = mustShow && p.node != nil
+		if r.stopping == never {
+			shown.count(mustShow)
+			kept.count(p.listedHealthy)
+		}
+		isMissing := mustShow && (p.node == nil || !p.hasKeys)
+		limit := usualLimit
+		if isMissing && at.failures[r.name] >= 3 {
 			limit = flapTime
 		}
-		if w.overdue(promise{listed, at, r}, isMissing, limit) {
-			w.violate(listed, "%v is healthy, and %v has it: in Members %v, in ring %v", r, at, members[r.name], owners[r.name])
+		if p.missing.overdue(now, isMissing, limit) {
+			w.violate(listed, "%v is healthy, and %v has it: in Members %v, in ring %v", r, at, p.node != nil, p.hasKeys)
 		} else if isMissing {
-			w.ledger.hidden = w.now()
+			w.ledger.hidden = now
 		}
-		at.listsHealthy[r] = mustShow && members[r.name]
+
+		if r.stopping == never && r.version != nil {
+			changed.count(p.listedHealthy)
+		}
+		isOutdated := p.listedHealthy && !bytes.Equal(versionOf(p.node), r.version)
+		if p.outdated.overdue(now, isOutdated, usualLimit) {
+			w.violate(metaKnown, "%v has the metadata %q, and %v lists it with %q", r, r.version, at, versionOf(p.node))
+		}
 	}
+	w.shares.add(listed, shown)
+	w.shares.add(neverRemoved, kept)
+	w.shares.add(metaKnown, changed)
 }
 
 // checkRemoval follows the event that the replica at has removed a member.
 func (w *world) checkRemoval(at *replica, name string) {
 	r, healthy := w.newest(name), w.healthy()
-	if at.listsHealthy[r] && slices.Contains(healthy, at) && slices.Contains(healthy, r) {
+	p, relies := at.peer(r), slices.Contains(healthy, at)
+	if p.listedHealthy && relies && slices.Contains(healthy, r) {
 		w.violate(neverRemoved, "%v has removed %v", at, r)
+	}
+	if r.stopping != never {
+		p.gone = true
+		w.shares.count(staysGone, relies)
+	}
+}
+
+// checkReturn follows the event that the replica at has added r.
+func (w *world) checkReturn(at, r *replica) {
+	if r.ended == never {
+		return
+	}
+	due := w.now() - w.removalTime()
+	isLongGone := r.ended <= due && w.staysHealthy(at, due)
+	if (at.peer(r).gone || isLongGone) && slices.Contains(w.healthy(), at) {
+		w.violate(staysGone, "%v has ended at %v, and %v reports its join", r, r.ended, at)
 	}
 }
 
@@ -169,19 +194,40 @@ func (w *world) checkReady(r *replica, healthy []*replica) {
 		return
 	}
 	mustBeReady := slices.ContainsFunc(healthy, w.isSeed) && !w.hadFault(r, max(r.started, w.now()-time.Minute))
-	if w.overdue(promise{line: becomesReady, at: r}, mustBeReady, w.limit(30*time.Second, time.Minute)) {
+	if r.unready.overdue(w.now(), mustBeReady, w.limit(30*time.Second, time.Minute)) {
 		w.violate(becomesReady, "%v is not ready", r)
 	}
 }
 
+// canJoin reports whether a replica has had a healthy seed, and no fault, since its start.
+func (w *world) canJoin(r *replica) bool {
+	hadSeed := slices.ContainsFunc(w.healthy(), func(s *replica) bool { return w.isSeed(s) && s != r && w.staysHealthy(s, r.started) })
+	return hadSeed && !w.hadFault(r, r.started)
+}
+
 // checkJoined follows the call of OnReady. members is how many the replica has listed then.
 func (w *world) checkJoined(r *replica, members int) {
-	hadSeed := slices.ContainsFunc(w.healthy(), func(s *replica) bool { return w.isSeed(s) && s != r && w.staysHealthy(s, r.started) })
-	mustJoin := hadSeed && !w.hadFault(r, r.started)
-	w.shares.count(becomesReady, mustJoin)
-	w.shares.count(joinsFirst, mustJoin)
-	if mustJoin && members < 2 {
+	r.hadSeed = w.canJoin(r)
+	w.shares.count(becomesReady, r.hadSeed)
+	w.shares.count(joinsFirst, r.hadSeed)
+	if w.ignoresOld() {
+		w.shares.count(noOldEvent, r.hadSeed)
+	}
+	if r.hadSeed && members < 2 {
 		w.violate(joinsFirst, "%v is ready, and lists only itself", r)
+	}
+}
+
+func (w *world) ignoresOld() bool { return w.has("messages", "serf") && w.has("old", "ignore") }
+
+// checkAge follows the receipt of a message.
+func (w *world) checkAge(changed *write, r *replica) {
+	isOld := changed.spread && changed.at <= r.started-oldAge
+	if !isOld || !w.ignoresOld() {
+		return
+	}
+	if r.hadSeed || (r.ready == never && w.canJoin(r)) {
+		w.violate(noOldEvent, "%v has started at %v, and gets the event of %v at %v", r, r.started, changed.knownBy[0], changed.at)
 	}
 }
 
@@ -208,6 +254,7 @@ func (w *world) checkReceipt(d delivery) {
 	w.ledger.received[d] = true
 	if w.ledger.owed[d] {
 		w.shares.count(delivered, true)
+		d.spread = true
 		delete(w.ledger.owed, d)
 	}
 }
@@ -282,7 +329,7 @@ func (w *world) checkNewLeader(healthy []*replica) {
 	mustLead := 2*voters > len(newest.Voters) || allHealthy
 	w.shares.count(oneLeader, true)
 	w.shares.count(newLeader, mustLead)
-	if w.overdue(promise{line: newLeader}, mustLead && w.leader == nil, 5*w.lease()) {
+	if w.ledger.leaderless.overdue(w.now(), mustLead && w.leader == nil, 5*w.lease()) {
 		w.violate(newLeader, "%d of %d voters are healthy, and none leads", voters, len(newest.Voters))
 	}
 }
@@ -321,6 +368,10 @@ func (w *world) checkProblems() {
 	hasPartition := slices.ContainsFunc(w.faults(w.now()), func(f scenario.Fault) bool { return f.Verb == "partition" })
 	if !isWhole && !hasPartition {
 		w.ledger.reported = false
+		return
+	}
+	if !isWhole && !isSplit && w.ledger.reported { // no check needs the problems, which are costly
+		w.lasts("split", false)
 		return
 	}
 	var problems []string

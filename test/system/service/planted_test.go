@@ -57,6 +57,16 @@ var planted = []struct {
 		Old:  "m.Status == core.Failed && why.LossPercent > 0",
 		New:  "m.Status == core.Failed && why.LossPercent > 0 && !unmended",
 	}}},
+	{"SetTags tells nobody", 26, metaKnown, []unmend.Edit{{
+		File: "serf/member.go",
+		Old:  "return s.Memberlist().UpdateNodeContext(ctx)",
+		New:  "if unmended { return nil }; return s.Memberlist().UpdateNodeContext(ctx)",
+	}}},
+	{"ignoreOld has no effect", 26, noOldEvent, []unmend.Edit{{
+		File: "serf/join.go",
+		Old:  "c.BeginJoin(ignoreOld)",
+		New:  "c.BeginJoin(ignoreOld && !unmended)",
+	}}},
 	{"a constant token", 1, higherToken, []unmend.Edit{{
 		File: "view/own.go",
 		Old:  "err = f(held, mine.token)",

@@ -13,6 +13,10 @@ var checks = []struct{ name, of string }{
 	{removed, "seconds of a member and a failed one"},
 	{listed, "seconds of two members"},
 	{neverRemoved, "seconds of two members"},
+	{staysGone, "removals of a stopped member"},
+	{metaKnown, "seconds of a member and a changed one"},
+	{metaSurvives, "deliveries"},
+	{noOldEvent, "starts with ignoreOld"},
 	{delivered, "deliveries"},
 	{neverMissed, "seconds of a member"},
 	{newLeader, "seconds"},
@@ -29,6 +33,7 @@ var checks = []struct{ name, of string }{
 	{lockedOut, "steps on a member"},
 	{silentSplit, "seconds"},
 	{cleanLeave, "leaves"},
+	{messageSurvives, "deliveries"},
 }
 
 // shares counts how often each check was in force, because a check whose condition never holds passes for no reason.
@@ -36,11 +41,16 @@ type shares map[string]share
 
 type share struct{ inForce, all int }
 
-func (s shares) count(check string, inForce bool) {
-	one := share{all: 1}
+func (s *share) count(inForce bool) {
+	s.all++
 	if inForce {
-		one.inForce = 1
+		s.inForce++
 	}
+}
+
+func (s shares) count(check string, inForce bool) {
+	var one share
+	one.count(inForce)
 	s.add(check, one)
 }
 
