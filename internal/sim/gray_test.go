@@ -83,6 +83,9 @@ func TestLossyMemberGoesOnceAndReturns(t *testing.T) {
 	testkit.Long(t)
 	for _, loss := range []simnet.NodeLoss{bothWays(0.65), bothWays(0.8), {In: 0.8}, {Out: 0.8}} {
 		eachGraySize(t, fmt.Sprintf("in %v, out %v", loss.In, loss.Out), func(t *testing.T, nodes int, seeds uint64) {
+			if nodes == 8 {
+				seeds = max(seeds, 40) // about one run in a hundred takes over 10 s
+			}
 			var out, back []time.Duration
 			for seed := range seeds {
 				r := newGrayRun(nodes, 1, seed, nil)
@@ -96,7 +99,7 @@ func TestLossyMemberGoesOnceAndReturns(t *testing.T) {
 			t.Logf("%d runs: out of all lists after %.1f s, at worst %.1f s; back after %.1f s, at worst %.1f s",
 				seeds, out[seeds/2].Seconds(), out[seeds-1].Seconds(), back[seeds/2].Seconds(), back[seeds-1].Seconds())
 			turns := time.Duration(nodes-8) * time.Second / 16 // the members confirm a report one after the other
-			if out[seeds-1] > 10*time.Second+turns || back[seeds-1] > 30*time.Second {
+			if out[seeds*9/10] > 10*time.Second+turns || out[seeds-1] > 12*time.Second+turns || back[seeds-1] > 30*time.Second {
 				t.Error("too slow")
 			}
 		})

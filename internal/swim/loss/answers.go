@@ -72,9 +72,6 @@ func (d *Detector) Refused(seq uint32) {
 // Distrust ends the measurements and confirmations without a result, because this node may not have read their acks.
 func (d *Detector) Distrust() {
 	for _, s := range d.subjects {
-		if s.queued {
-			s.queued, s.check = false, &check{kind: confirmation}
-		}
 		if s.check != nil {
 			s.check.void = true
 		}

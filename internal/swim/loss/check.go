@@ -11,6 +11,7 @@ type check struct {
 	first uint32
 	since time.Time     // when the member first failed to answer, or the check began
 	wait  time.Duration // for each ack
+	turn  time.Time     // before it, a confirmation pings slowly, and opens no stream
 	pings []ping
 	acks  int
 

@@ -38,7 +38,6 @@ type subject struct {
 	addr      netip.AddrPort
 	check     *check // may be nil
 	due       time.Time
-	queued    bool // its report waits for this node's turn to confirm it
 	hidden    bool
 	held      bool      // it has returned, and is not shown before its check ends
 	recovered bool      // another member has reported that
@@ -243,7 +242,9 @@ func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) b
 	case len(d.subjects)-len(d.hidden()) >= maxReports:
 		return false
 	default:
-		d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: now.Add(d.confirmationWait()), queued: true})
+		c := d.newCheck(confirmation, now, m)
+		c.turn = now.Add(d.confirmationWait())
+		d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: now, check: c})
 	}
 	return true
 }
@@ -284,7 +285,7 @@ func (d *Detector) Joins(now time.Time, m *table.Member, at netip.AddrPort, byPu
 	if d.follows(m) {
 		d.measure(now, now, m)
 	}
-	if s := d.find(m.Name()); s != nil && (s.check != nil || s.queued) {
+	if s := d.find(m.Name()); s != nil && s.check != nil {
 		s.held = true
 	}
 }

@@ -22,12 +22,15 @@ const (
 )
 
 // A report reaches all members together, and each needs about 14 pings and a stream to confirm it. So firstCheckers
-// begin at once, and confirmationRate in each further interval. No node's result can serve another, because it may be forged.
-// So all begin within longestQueue intervals, or a large cluster would list a lossy member for minutes.
+// have their turn at once, and confirmationRate in each further interval. No node's result can serve another, because it may be forged.
+// So all turns come within longestQueue intervals, or a large cluster would list a lossy member for minutes.
 const (
 	firstCheckers    = 8
 	confirmationRate = 16
 	longestQueue     = 10
+
+	// A node sends earlyPings while it waits for its turn, so that it can pass the report on meanwhile.
+	earlyPings = 6
 )
 
 // confirmationWait returns how long a report waits for this node's turn.
@@ -56,6 +59,8 @@ func (c *check) nextIsIndirect(now time.Time) bool {
 // pingPause returns the time until the next ping of a measurement or a confirmation.
 func (d *Detector) pingPause(now time.Time, c *check) time.Duration {
 	switch {
+	case now.Before(c.turn):
+		return max(d.interval()/32, c.turn.Sub(c.since)/earlyPings+1)
 	case c.waits(now):
 		return d.interval() / 2
 	case c.kind == confirmation:

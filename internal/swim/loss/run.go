@@ -98,9 +98,6 @@ func (d *Detector) advance(now time.Time, s *subject) []Action {
 		return d.tryRecovery(now, s, m)
 	case !s.shownAt.IsZero() && !gone:
 		return d.correctReports(now, s)
-	case s.queued && m != nil:
-		s.queued, s.check = false, d.newCheck(confirmation, now, m)
-		return d.judge(now, s, m)
 	case !s.hidden && s.check != nil && m != nil:
 		return d.judge(now, s, m)
 	default:
@@ -160,6 +157,7 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 	switch {
 	case !d.p.PingsOverStream(&m.Record().Node):
 		c.void = true // see limit
+	case now.Before(c.turn):
 	case !c.dialing && (c.kind == measurement || c.streamsFailed == 0):
 		c.dialing = true
 		actions = append(actions, Action{Verb: PingOverStream, Report: s.report, Seq: next.Seq, Deadline: now.Add(d.streamWait(c))})
