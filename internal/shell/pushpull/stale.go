@@ -7,16 +7,14 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// longestConfirmation bounds the wait of confirmMembers, because members that have gone never answer.
-const longestConfirmation = 500 * time.Millisecond
-
 // confirmMembers precedes the answer to a node that may have no other source of members: see core.Core.PingStale.
 func (e *Exchanger) confirmMembers() {
-	deadline := time.Now().Add(min(longestConfirmation, e.streams.Timeout()/4))
-	for pause := time.Millisecond; time.Now().Before(deadline); pause *= 2 {
-		var waits bool
-		e.driver.Step(func(s *core.Core, now time.Time) { waits = s.PingStale(now) })
-		if !waits || !wait.Sleep(e.life.Context(), min(pause, time.Until(deadline))) {
+	began := time.Now()
+	for pause := time.Millisecond; ; pause *= 2 {
+		var patience time.Duration
+		e.driver.Step(func(s *core.Core, now time.Time) { patience = s.PingStale(now) })
+		left := min(patience, e.streams.Timeout()/4) - time.Since(began)
+		if left <= 0 || !wait.Sleep(e.life.Context(), min(pause, left)) {
 			return
 		}
 	}

@@ -31,7 +31,7 @@ func (c *Core) announce(now time.Time) {
 
 // planRepeat sets the timer for repeatOwnUpdate.
 func (c *Core) planRepeat(now time.Time) {
-	if due, ok := c.pacer.NextRepeat(now, c.own.announced); ok && !c.Alone() {
+	if due, ok := c.pacer.NextRepeat(now, c.own.announced, c.leaving); ok && !c.Alone() {
 		c.timers.Set(now, &c.rounds[roundRepeat], due)
 	}
 }
@@ -43,13 +43,17 @@ func (c *Core) repeatOwnUpdate(now time.Time) {
 	if c.self.Update != nil || atLimit {
 		return
 	}
-	for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return c.listens(now, m) && !m.Gone() && c.heard(now, m) }) {
-		switch {
-		case !c.leaving:
-			c.tellSelf(m)
-		case c.leaveUnheard():
-			c.tellLeave(m)
+	tell := c.tellSelf
+	if c.leaving {
+		if !c.leaveUnheard() {
+			return
 		}
+		tell = c.tellLeave
+		c.tellListers(nil)
+	}
+	eligible := func(m *member) bool { return c.listens(now, m) && !m.Gone() && c.heard(now, m) }
+	for _, m := range c.choose(c.p.GossipNodes, eligible) {
+		tell(m)
 	}
 }
 

@@ -53,19 +53,22 @@ func (c *Core) MarkStale(now time.Time, entries []swim.Entry) {
 	}
 }
 
-// PingStale pings all stale members. It reports whether acks may still come, for which the table for a joining node must wait.
-func (c *Core) PingStale(now time.Time) (waits bool) {
+// stalePatience allows for a distant member, or for a second ping. It is short, because members that have gone never answer.
+const stalePatience = 500 * time.Millisecond
+
+// PingStale pings all stale members. It returns how long the table for a joining node waits for their acks at most, or 0 if none is missing.
+func (c *Core) PingStale(now time.Time) (patience time.Duration) {
 	c.checkContact(now)
 	if c.reconcile.Stale.Len() == 0 {
-		return false
+		return 0
 	}
 	for _, m := range c.table.All() {
 		if m.State() == swim.Alive && c.reconcile.Stale.Has(m.Name()) {
 			c.pingStale(now, m)
-			waits = true
+			patience = stalePatience + c.rtt.Average()
 		}
 	}
-	return waits
+	return patience
 }
 
 func (c *Core) pingStale(now time.Time, m *member) {

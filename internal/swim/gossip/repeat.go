@@ -18,10 +18,12 @@ import (
 const shortOutage = time.Second
 
 // NextRepeat returns when this node's own update from that time is due again. ok is false after the last repeat.
-func (p *Pacer) NextRepeat(now, announced time.Time) (due time.Time, ok bool) {
-	due = announced.Add(p.params.GossipInterval)
-	if !due.After(now) {
-		due = p.LastRepeat(announced)
+// A node that leaves repeats in each interval, because its process may not run for that long.
+func (p *Pacer) NextRepeat(now, announced time.Time, leaving bool) (due time.Time, ok bool) {
+	due = p.LastRepeat(announced)
+	soon := now.Add(p.params.GossipInterval)
+	if (leaving || now.Equal(announced)) && soon.Before(due) {
+		due = soon
 	}
 	gossips := 0 < p.params.GossipInterval && p.params.GossipInterval <= shortOutage // some programs set hours to switch gossip off
 	return due, due.After(now) && gossips && p.params.Has(swim.MechEagerGossip)

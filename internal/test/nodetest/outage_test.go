@@ -45,3 +45,14 @@ func TestUpdatesSurviveAShortOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaveWithAShortTimeoutSurvivesAnOutage(t *testing.T) {
+	onLAN(t, 12, func(l lan, all []*memberlist.Memberlist) {
+		l.Partition([]string{"n0"})
+		time.AfterFunc(700*time.Millisecond, l.Heal)
+		if err := all[0].Leave(time.Second); err != nil {
+			l.t.Error(err)
+		}
+		l.allList(all[1:], 11, "when Leave returns")
+	})
+}

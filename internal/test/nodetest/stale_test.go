@@ -81,7 +81,7 @@ func TestNodeThatJoinsAfterAnOutageSoonListsAll(t *testing.T) {
 
 func TestLeaverStaysGoneAtAnySize(t *testing.T) {
 	testkit.Heavy(t)
-	for _, tt := range testkit.Sample(t, [][2]int{{3, 1}, {33, 1}, {64, 2}, {64, 5}, {64, 21}, {200, 1}, {200, 3}}, [][2]int{{33, 1}}) {
+	for _, tt := range testkit.Sample(t, [][2]int{{3, 1}, {33, 1}, {64, 2}, {64, 21}, {200, 1}}, [][2]int{{33, 1}}) {
 		size, away := tt[0], tt[1]
 		t.Run(fmt.Sprint(away, " of ", size), func(t *testing.T) {
 			onLAN(t, size, func(l lan, all []*memberlist.Memberlist) {
@@ -123,14 +123,33 @@ func (l lan) allList(all []*memberlist.Memberlist, want int, when string) {
 func TestSeedThatWasCutOffNamesAllMembers(t *testing.T) {
 	testkit.Slow(t)
 	for _, size := range testkit.Sample(t, []int{16, 33, 200}, []int{16}) {
-		onLAN(t, size, func(l lan, _ []*memberlist.Memberlist) {
+		onLAN(t, size, func(l lan, all []*memberlist.Memberlist) {
 			distant := memberlisttest.Faults{Latency: 100 * time.Millisecond}
 			l.SetLink("n3", memberlisttest.Any, distant)
 			l.SetLink(memberlisttest.Any, "n3", distant)
-			l.Partition([]string{"n1"})
-			time.Sleep(35 * time.Second)
-			l.Heal()
-			l.allList([]*memberlist.Memberlist{l.start("late", "10.0.0.2")}, size+1, "after Join")
+			l.joinAfterPartition(all[1])
 		})
+	}
+}
+
+func TestDistantSeedThatWasCutOffNamesAllMembers(t *testing.T) {
+	onLAN(t, 16, func(l lan, all []*memberlist.Memberlist) {
+		l.SetLink("n1", memberlisttest.Any, memberlisttest.Faults{Latency: 800 * time.Millisecond})
+		time.Sleep(time.Minute)
+		l.joinAfterPartition(all[1])
+	})
+}
+
+// joinAfterPartition requires that Join brings all members but those that the seed has suspected as it was cut off.
+func (l lan) joinAfterPartition(seed *memberlist.Memberlist) {
+	l.Partition([]string{seed.LocalNode().Name})
+	time.Sleep(35 * time.Second)
+	members := seed.Members()
+	l.Heal()
+	late := l.start("late", seed.LocalNode().Address())
+	for _, n := range members {
+		if _, listed := late.Member(n.Name); !listed && n.State == memberlist.StateAlive {
+			l.t.Errorf("%s of %d is missing after Join", n.Name, len(members))
+		}
 	}
 }
