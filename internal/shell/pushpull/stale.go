@@ -7,7 +7,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// confirmMembers precedes the answer to a node that may have no other source of members: see core.Core.PingStale.
+// fromLoneNode reports whether the sender of a request may have no other source of members: it joins, or follows a referral.
+func (s *Remote) fromLoneNode() bool { return s.count() <= 1 }
+
+// confirmMembers precedes the answer to such a node: see core.Core.PingStale.
 func (e *Exchanger) confirmMembers() {
 	began := time.Now()
 	for pause := time.Millisecond; ; pause *= 2 {

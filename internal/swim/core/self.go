@@ -40,7 +40,8 @@ func (c *Core) planRepeat(now time.Time) {
 func (c *Core) repeatOwnUpdate(now time.Time) {
 	c.planRepeat(now)
 	atLimit := roomAbove(now, c.incarnation) < refuteRoom // each copy could then hide a crash for a second: see keepAccusable
-	if c.self.Update != nil || atLimit {
+	spreadAlready := c.pacer.Loaded() && !c.leaving       // by the pauses between rounds, and extra push/pulls follow
+	if c.self.Update != nil || atLimit || spreadAlready {
 		return
 	}
 	tell := c.tellSelf

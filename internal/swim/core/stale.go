@@ -21,8 +21,10 @@ const silentProbes = 10
 // checkContact notices that this node is out of touch. Either nothing has arrived for as long as the others remember a
 // dead member, or its probes keep failing, as in a small group that is cut off together.
 func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
-	silent := c.health.Silence(now) > max(c.p.GossipToDead, silentProbes*c.p.ProbeInterval)
-	unanswered := c.health.ProbesInVain(now) && !c.health.Overloaded() // pings to all would add to an overload
+	limit := max(c.p.GossipToDead, silentProbes*c.p.ProbeInterval)
+	silent := c.health.Silence(now) > limit
+	failing := c.health.ProbesInVain(now) || c.health.FailingFor(now) > limit
+	unanswered := failing && !c.health.Overloaded() // pings to all would add to an overload
 	outOfTouch = (silent || unanswered) && c.p.ProbeInterval > 0
 	returned := c.reconcile.Stale.Observe(now, outOfTouch)
 	if returned {

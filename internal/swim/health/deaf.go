@@ -57,6 +57,14 @@ func (h *Health) Silence(now time.Time) time.Duration {
 	return now.Sub(h.lastReceived)
 }
 
+// FailingFor returns for how long no probe has been answered, or zero if none has failed since.
+func (h *Health) FailingFor(now time.Time) time.Duration {
+	if h.doubt.failed == 0 {
+		return 0
+	}
+	return now.Sub(h.lastAnswer)
+}
+
 // Received notes that a message has arrived. If this node was deaf, lost says for how long.
 func (h *Health) Received(now time.Time) (lost time.Duration, wasDeaf bool) {
 	h.lastReceived = now

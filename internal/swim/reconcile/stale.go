@@ -16,6 +16,7 @@ type Stale struct {
 	rng   *rand.Rand
 
 	outOfTouch bool
+	answered   bool // a member has answered such a ping since all became stale
 	names      map[string]bool
 	pings      []stalePing // the last one to each of some members
 }
@@ -34,7 +35,7 @@ func (s *Stale) Observe(now time.Time, outOfTouch bool) (returned bool) {
 	was := s.outOfTouch
 	s.outOfTouch = outOfTouch
 	if outOfTouch && !was {
-		s.names = map[string]bool{}
+		s.names, s.answered = map[string]bool{}, false
 		for _, m := range s.table.All() {
 			if !m.Gone() && m.Name() != s.p.Name {
 				s.names[m.Name()] = true
@@ -91,9 +92,13 @@ func (s *Stale) Ask(now time.Time, name string) (seq uint32, ok bool) {
 // Acked handles an ack that may belong to such a ping.
 func (s *Stale) Acked(seq uint32) {
 	if i := slices.IndexFunc(s.pings, func(p stalePing) bool { return p.seq == seq }); i >= 0 {
+		s.answered = true
 		s.Remove(s.pings[i].name)
 	}
 }
+
+// Answered reports whether these pings work at all.
+func (s *Stale) Answered() bool { return s.answered }
 
 // NextSilent returns, once, a member that has not answered its ping in time.
 func (s *Stale) NextSilent(now time.Time) (name string, ok bool) {
