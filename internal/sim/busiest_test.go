@@ -110,7 +110,7 @@ func TestBusiestMember(t *testing.T) {
 			fmt.Fprintf(t.Output(), "| %s | %d | %d | %d |\n", trouble.name, most.packets, most.streams, most.exchanges)
 			limit := inbound{100 + 2*size, 40, 8}
 			if trouble.measured { // the two exceptions in docs/limits.md
-				limit.packets, limit.streams = max(600, 3*size), max(limit.streams, size/5)
+				limit.packets, limit.streams = max(limit.packets, 600), max(limit.streams, size/5)
 			}
 			if most.packets > limit.packets || most.streams > limit.streams || most.exchanges > limit.exchanges {
 				t.Errorf("%s, %d members: %+v in one second, want %+v at most", trouble.name, size, most, limit)

@@ -242,9 +242,11 @@ func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) b
 	case len(d.subjects)-len(d.hidden()) >= maxReports:
 		return false
 	default:
-		c := d.newCheck(confirmation, now, m)
-		c.turn = now.Add(d.confirmationWait())
-		d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: now, check: c})
+		turn := now.Add(d.confirmationWait())
+		begins := swim.MaxTime(now, turn.Add(-earlyTime*d.interval()))
+		c := d.newCheck(confirmation, begins, m)
+		c.turn = turn
+		d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: begins, check: c})
 	}
 	return true
 }

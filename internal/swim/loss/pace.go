@@ -29,8 +29,9 @@ const (
 	confirmationRate = 16
 	longestQueue     = 10
 
-	// A node sends earlyPings while it waits for its turn, so that it can pass the report on meanwhile.
+	// A node sends earlyPings in the earlyTime intervals before its turn. They pass the report on, and show that a silence lasts.
 	earlyPings = 6
+	earlyTime  = 2
 )
 
 // confirmationWait returns how long a report waits for this node's turn.

@@ -116,6 +116,9 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 	case result == lossy && d.hasRoomFor(m.Name()) && d.reachesOthers(m.Name()):
 		if c.kind == measurement {
 			s.report.By, s.report.Percent = d.p.Name, c.percent(now)
+		}
+		hasWaited := c.turn.After(c.since) // then other nodes have too, and their turns may have fallen into a good moment
+		if c.kind == measurement || hasWaited {
 			actions = append(actions, Action{Verb: Tell, Report: s.report})
 		}
 		s.hidden, s.present = true, now
