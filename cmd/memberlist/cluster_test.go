@@ -91,6 +91,7 @@ func (c *cluster) startWithoutKeys(name string, flags ...string) {
 	running.Go(func() { a.Wait() })
 	context.AfterFunc(c.t.Context(), func() { stop <- os.Interrupt })
 	c.t.Cleanup(func() {
+		synctest.Wait() // net/http may still be dialing for a request that has ended
 		server.Close()
 		running.Wait()
 	})
