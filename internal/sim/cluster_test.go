@@ -79,8 +79,8 @@ func TestSimSpeed(t *testing.T) {
 		if d := c.Disagreement(); d != "" {
 			t.Error(d)
 		}
-		if runtime.GOOS == "windows" {
-			continue // CPUTime is the wall time there, which other tests lengthen
+		if !*speedFlag || runtime.GOOS == "windows" {
+			continue // other load doubles the CPU time, and on Windows that is the wall time
 		}
 		if limit := tt.must; cpu > limit && !testkit.RaceEnabled || cpu > 10*limit {
 			t.Errorf("%d nodes for %v took %v of processor time, want %v at most", tt.nodes, tt.lasts, cpu, limit)
