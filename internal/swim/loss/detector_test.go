@@ -192,7 +192,7 @@ func TestOneInFourIsHiddenAndTheFirstNamesWin(t *testing.T) {
 		n.run(3 * time.Second)
 	}
 	n.expectHidden(t, "m03", "m01")
-	if first, second := n.NextReport(), n.NextReport(); n.done[Hide] != 3 || n.done[Tell] != 3 || first == second {
+	if first, second := n.NextReport(), n.NextReport(); n.done[Hide] != 3 || n.done[Tell] != 5 || first == second { // two checks have waited, and tell twice
 		t.Errorf("actions %v", n.done)
 	}
 	n.p.KeepLossy = true
