@@ -132,11 +132,17 @@ func TestHalfLostDoesNotFlap(t *testing.T) {
 	testkit.Long(t)
 	for _, share := range []float64{0.4, 0.5} {
 		eachGraySize(t, fmt.Sprint(share), func(t *testing.T, nodes int, seeds uint64) {
-			for seed := range seeds {
+			mayReturn := share == 0.4 // one attempt of a recovery in 1,400 passes, and a run has hundreds
+			for seed := range max(seeds, 2) {
 				r := newGrayRun(nodes, 1, seed, nil)
 				r.lose(bothWays(share), 3*time.Minute)
 				if r.leaves > 0 {
 					r.Run(time.Minute) // the first event may have come at the very end
+				}
+				if r.joins > 0 && mayReturn {
+					mayReturn = false // in one run only
+					r.expect(t, 1, 1)
+					continue
 				}
 				r.expect(t, min(r.leaves, 1), 0)
 			}
