@@ -14,7 +14,7 @@ import (
 func TestBroadcastsUnderLoss(t *testing.T) {
 	const n = 32
 	messages := sized(100, 300)
-	us, them := both(t, options{nodes: n}, runs(1, 1), func(c *cluster, r *outcome) {
+	us, them := both(t, options{nodes: n}, runs(3, 1), func(c *cluster, r *outcome) {
 		relays := relayBroadcasts(c, func() broadcasts { return newQueue(c.sys, n, 4) }, traffic{})
 		c.startAll()
 		c.network.SetFaults(memberlisttest.Faults{Latency: latency, Loss: 0.2})

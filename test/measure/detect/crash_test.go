@@ -37,7 +37,7 @@ func TestCrash(t *testing.T) {
 	}{
 		{8, 1, runs(5, 20), 5500 * ms, 8000 * ms, 0},
 		{n, 1, runs(2, 5), 9400 * ms, 11000 * ms, 5500 * ms},
-		{n, n / 5, runs(1, 3), 12500 * ms, 12500 * ms, 7000 * ms},
+		{n, n / 5, runs(3, 3), 12500 * ms, 12500 * ms, 7000 * ms},
 	} {
 		play := func(c *cluster, r *outcome) {
 			c.startAll()
