@@ -54,15 +54,18 @@ func (e *Exchanger) localState(join bool) []byte {
 	return state
 }
 
-// queueAnswer waits until a request for the user state may be answered. It leaves the dialer half
-// of its time to receive the answer. A large request has waited already, for the place that it has.
+// longestWait bounds the wait in the queue. A dialer that does not know of the queue keeps half of its time for the transfer.
+func (e *Exchanger) longestWait() time.Duration { return e.streams.Timeout() / 2 }
+
+// queueAnswer waits until a request for the user state may be answered.
+// A large request has waited already, for the place that it has.
 func (e *Exchanger) queueAnswer(c *stream.Conn, request *Remote) (leave func()) {
 	q := &e.answers
 	cost := q.cost(request.Join)
 	if c.HasPlace() || cost.bytes.Load() <= largeState {
 		return func() {}
 	}
-	patience := e.streams.Timeout()/2 - time.Duration(cost.took.Load())
+	patience := e.longestWait() - time.Duration(cost.took.Load())
 	place := q.places.Take(e.life.Context(), nil, places.HostOf(request.host), patience)
 	if place == nil {
 		return func() {}

@@ -10,9 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
+	"github.com/swimguard/memberlist/memberlisttest"
 )
 
 func TestLargeAnswersWaitForEachOther(t *testing.T) {
@@ -81,6 +83,39 @@ func TestLargeAnswersWaitForEachOther(t *testing.T) {
 					t.Errorf("%d joins failed, and %d answers began beside %d others", failed.Load(), excess.Load(), tt.most)
 				}
 			})
+		})
+	}
+}
+
+// Each of these joins would succeed without the queue, with a second to spare.
+func TestQueueTakesNoTimeFromSlowJoins(t *testing.T) {
+	testkit.Heavy(t)
+	const transferSeconds = 9
+	state := make([]byte, 300<<10)
+	for _, joins := range []int{3, 33, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			network := memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Bandwidth: len(state) / transferSeconds}})
+			defer network.Close()
+			start := func(name string, state []byte) *memberlist.Memberlist {
+				c := memberlist.DefaultLANConfig()
+				c.Name, c.Transport, c.LogOutput = name, network.Transport(name), io.Discard
+				c.EnableCompression = false
+				c.GossipInterval, c.PushPullInterval = time.Hour, 0 // the joins have the bandwidth to themselves
+				c.Delegate = stateFunc(func() []byte { return state })
+				return nodetest.Start(t, c)
+			}
+			seed := start("seed", state)
+			exchangerOf(seed).LocalMessage(true, false, nil)
+			var all sync.WaitGroup
+			for i := range joins {
+				m := start(fmt.Sprint("n", i), nil)
+				all.Go(func() {
+					if _, err := m.Join([]string{seed.LocalNode().Address()}); err != nil {
+						t.Errorf("one of %d joins: %v", joins, err)
+					}
+				})
+			}
+			all.Wait()
 		})
 	}
 }
