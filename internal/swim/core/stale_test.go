@@ -52,3 +52,25 @@ func TestStaleEntryOfAnUnknownMemberBringsTheRoundForward(t *testing.T) {
 		t.Errorf("the next round is in %v", wait)
 	}
 }
+
+// The listener of a push/pull pings its stale members, and merges the dialer's table before their acks arrive.
+func TestLeaverStaysMarkedIfAMergeOvertakesTheAcks(t *testing.T) {
+	for _, size := range []int{3, 33, 200} {
+		s, now := crowdedCore(size, nil)
+		stale := &s.reconcile.Stale
+		stale.Observe(now, true)
+		stale.Observe(now, false)
+		for _, living := range s.table.All()[2:] {
+			seq, _ := stale.Ask(now, living.Name())
+			stale.HeardOf(living.Name())
+			stale.Acked(seq)
+		}
+		s.noteReception(now)
+		for i, e := range s.EntriesForLoneNode(now) {
+			isLeaver := i == 1
+			if isLeaver != (e.Node.State == swim.Suspect) {
+				t.Errorf("among %d, entry %d is %v", size, i, e.Node.State)
+			}
+		}
+	}
+}

@@ -18,7 +18,8 @@ type Stale struct {
 	outOfTouch bool
 	answered   bool // a member has answered such a ping since all became stale
 	names      map[string]bool
-	pings      []stalePing // the last one to each of some members
+	pings      []*stalePing          // without an answer, the oldest first
+	pingTo     map[string]*stalePing // the same, by the member's name
 }
 
 type stalePing struct {
@@ -44,7 +45,11 @@ func (s *Stale) Observe(now time.Time, outOfTouch bool) (returned bool) {
 	}
 	returned = was && !outOfTouch
 	if returned { // a ping that was lost meanwhile says nothing about its member
-		s.pings = slices.DeleteFunc(s.pings, func(p stalePing) bool { return now.Sub(p.sent) >= s.p.ProbeTimeout })
+		for i, ping := range slices.Backward(s.pings) {
+			if now.Sub(ping.sent) >= s.p.ProbeTimeout {
+				s.takePing(i)
+			}
+		}
 	}
 	return returned
 }
@@ -62,39 +67,47 @@ func (s *Stale) HeardOf(name string) {
 	}
 }
 
-// Remove follows the answer of a member, or its end.
+// Remove follows the answer of a member, or its end. A ping to that member stays, because its ack still counts for Answered.
 func (s *Stale) Remove(name string) {
-	if !s.names[name] {
-		return
-	}
 	delete(s.names, name)
-	s.pings = slices.DeleteFunc(s.pings, func(p stalePing) bool { return p.name == name })
 	if len(s.names) == 0 {
-		s.names, s.pings = nil, nil
+		s.names, s.pings, s.pingTo = nil, nil, nil
 	}
 }
 
 // Ask returns the number for a ping to a stale member, unless an earlier one may still be answered.
 func (s *Stale) Ask(now time.Time, name string) (seq uint32, ok bool) {
-	i := slices.IndexFunc(s.pings, func(p stalePing) bool { return p.name == name })
+	ping := s.pingTo[name]
 	switch {
-	case i >= 0 && now.Sub(s.pings[i].sent) >= s.p.ProbeTimeout/2:
-		s.pings[i].sent = now
-		return s.pings[i].seq, true
-	case i >= 0, len(s.pings) == maxStalePings:
+	case ping != nil && now.Sub(ping.sent) >= s.p.ProbeTimeout/2:
+		ping.sent = now
+		return ping.seq, true
+	case ping != nil, len(s.pings) == maxStalePings:
 		return 0, false
 	}
-	seq = s.rng.Uint32()
-	s.pings = append(s.pings, stalePing{name, seq, now})
-	return seq, true
+	if s.pingTo == nil {
+		s.pingTo = map[string]*stalePing{}
+	}
+	ping = &stalePing{name, s.rng.Uint32(), now}
+	s.pings = append(s.pings, ping)
+	s.pingTo[name] = ping
+	return ping.seq, true
 }
 
 // Acked handles an ack that may belong to such a ping.
 func (s *Stale) Acked(seq uint32) {
-	if i := slices.IndexFunc(s.pings, func(p stalePing) bool { return p.seq == seq }); i >= 0 {
+	if i := slices.IndexFunc(s.pings, func(p *stalePing) bool { return p.seq == seq }); i >= 0 {
 		s.answered = true
-		s.Remove(s.pings[i].name)
+		s.Remove(s.takePing(i))
 	}
+}
+
+// takePing forgets a ping, and returns the name of its member.
+func (s *Stale) takePing(i int) string {
+	name := s.pings[i].name
+	s.pings = slices.Delete(s.pings, i, i+1)
+	delete(s.pingTo, name)
+	return name
 }
 
 // Answered reports whether these pings work at all.
@@ -102,9 +115,11 @@ func (s *Stale) Answered() bool { return s.answered }
 
 // NextSilent returns, once, a member that has not answered its ping in time.
 func (s *Stale) NextSilent(now time.Time) (name string, ok bool) {
-	if s.outOfTouch || len(s.pings) == 0 || now.Sub(s.pings[0].sent) < s.p.ProbeTimeout {
-		return "", false
+	for !s.outOfTouch && len(s.pings) > 0 && now.Sub(s.pings[0].sent) >= s.p.ProbeTimeout {
+		name = s.takePing(0)
+		if s.names[name] {
+			return name, true
+		}
 	}
-	name, s.pings = s.pings[0].name, s.pings[1:]
-	return name, true
+	return "", false
 }
