@@ -175,3 +175,6 @@ func (p *Params) FirstIncarnation() uint32 {
 // because every node answers a ping for it. Like the empty name in v0.7.0, Unnamed stays the
 // same after a restart, and two nodes with it are in conflict.
 const Unnamed = "unnamed"
+
+// ShortOutage is the longest outage of a node's link that its own updates, events and queries survive without a push/pull.
+const ShortOutage = time.Second

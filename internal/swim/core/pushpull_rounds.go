@@ -132,8 +132,7 @@ func (c *Core) repairBroadcasts(now time.Time) {
 		return
 	}
 	for _, m := range c.pushPullTargets(now, 1) {
-		compare := c.table.Live() > swim.FewMembers
-		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint(), Compare: compare, User: true}, repair{})
+		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint(), Compare: c.reconcile.Compares(), User: true}, repair{})
 	}
 }
 

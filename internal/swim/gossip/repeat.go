@@ -14,9 +14,6 @@ import (
 //	rounds   │││    │                        │
 //	         0    0.2 s                    1.2 s
 
-// shortOutage is the longest outage that an update of this node survives without a push/pull.
-const shortOutage = time.Second
-
 // NextRepeat returns when this node's own update from that time is due again. ok is false after the last repeat.
 // A node that leaves repeats in each interval, because its process may not run for that long.
 func (p *Pacer) NextRepeat(now, announced time.Time, leaving bool) (due time.Time, ok bool) {
@@ -25,11 +22,11 @@ func (p *Pacer) NextRepeat(now, announced time.Time, leaving bool) (due time.Tim
 	if (leaving || now.Equal(announced)) && soon.Before(due) {
 		due = soon
 	}
-	gossips := 0 < p.params.GossipInterval && p.params.GossipInterval <= shortOutage // some programs set hours to switch gossip off
+	gossips := 0 < p.params.GossipInterval && p.params.GossipInterval <= swim.ShortOutage // some programs set hours to switch gossip off
 	return due, due.After(now) && gossips && p.params.Has(swim.MechEagerGossip)
 }
 
 // LastRepeat returns the time of the last repeat.
 func (p *Pacer) LastRepeat(announced time.Time) time.Time {
-	return announced.Add(p.params.GossipInterval + shortOutage)
+	return announced.Add(p.params.GossipInterval + swim.ShortOutage)
 }

@@ -81,7 +81,7 @@ func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members 
 	if r.extra {
 		return d, 1
 	}
-	d.Compare = r.triesHello() && r.compares() && !(r.p.Identity.On && (r.wants(stormy) || lacksKeys))
+	d.Compare = r.triesHello() && r.Compares() && !(r.p.Identity.On && (r.wants(stormy) || lacksKeys))
 	if at := now.Sub(r.table.Epoch()); at >= r.userDue {
 		d.User, r.userDue = true, at+r.p.PushPullInterval
 	}
@@ -103,8 +103,8 @@ func (r *Reconciler) Closed() int {
 	return int(r.open)
 }
 
-// compares reports whether this node compares its table at all.
-func (r *Reconciler) compares() bool { return r.table.Live() > swim.FewMembers || r.p.AlwaysCompare }
+// Compares reports whether this node compares its table at all.
+func (r *Reconciler) Compares() bool { return r.table.Live() > swim.FewMembers || r.p.AlwaysCompare }
 
 // triesHello reports whether the regular round that begins may be a comparison, after the answers to the last ones.
 func (r *Reconciler) triesHello() bool {
@@ -175,7 +175,7 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 		r.Regular(due)
 		return due, true
 	}
-	if r.wholes > 0 || !r.compares() {
+	if r.wholes > 0 || !r.Compares() {
 		return due, false
 	}
 	wanted := r.wants(Steady) || r.wants(Hasty) || r.table.Live() > swim.ManyMembers

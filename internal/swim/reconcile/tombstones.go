@@ -30,7 +30,7 @@ const (
 // Bury remembers m, which is being reaped, unless the table is not compared, or there is no room.
 // Only regular rounds forget tombstones, so a node without push/pulls keeps none.
 func (r *Reconciler) Bury(now time.Time, m *table.Member) {
-	if r.p.PushPullInterval <= 0 || !r.compares() || len(r.tombstones) == maxTombstones {
+	if r.p.PushPullInterval <= 0 || !r.Compares() || len(r.tombstones) == maxTombstones {
 		return
 	}
 	if r.tombstones == nil {

@@ -6,18 +6,14 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/deadline"
+	"github.com/swimguard/memberlist/internal/swim"
 )
 
 // A short outage of this node's link can take all transmissions of its own event or query. Otherwise gossip soon brings
 // the message back. So a message that has not returned is queued once more.
 
-const (
-	// shortOutage is the longest outage that a message survives.
-	shortOutage = time.Second
-
-	// maxUnheard bounds the messages that wait for their return. Lanes repair a flood.
-	maxUnheard = 32
-)
+// maxUnheard bounds the messages that wait for their return. Lanes repair a flood.
+const maxUnheard = 32
 
 // unheard holds the messages of this node that no other member has sent to it, the oldest first.
 type unheard struct {
@@ -43,7 +39,7 @@ func (c *Core) awaitReturn(now time.Time, q *queue, msg []byte, expires time.Tim
 }
 
 func (c *Core) repeatDue(own ownMessage) time.Time {
-	return own.sent.Add(shortOutage + c.p.GossipInterval)
+	return own.sent.Add(swim.ShortOutage + c.p.GossipInterval)
 }
 
 func (u *unheard) heard(msg []byte) {
