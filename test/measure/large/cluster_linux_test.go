@@ -78,6 +78,7 @@ func startCluster(t *testing.T, program string, size int, startPause time.Durati
 	if t.Failed() {
 		t.Fatalf("the start has failed, with %d false positives", len(c.takeFalsePositives()))
 	}
+	t.Logf("%s all have joined", time.Now().Format(time.TimeOnly))
 	return c
 }
 
@@ -119,8 +120,8 @@ func (c *cluster) start(i int, join []string, readers *sync.WaitGroup) (*member,
 	select {
 	case <-m.joined:
 		return m, nil
-	case <-time.After(patience):
-		return nil, fmt.Errorf("%s has not joined after %v", m.name, patience)
+	case <-time.After(*patience):
+		return nil, fmt.Errorf("%s has not joined after %v", m.name, *patience)
 	}
 }
 

@@ -18,6 +18,7 @@ var (
 	theirs     = flag.String("theirs", "", "the same for hashicorp/memberlist v0.7.0")
 	starts     = flag.Uint("starts", 20, "how many members of this library start in a second")
 	maxJoining = flag.Uint("joining", 0, "how many members may have started and not joined; 0 means no limit")
+	patience   = flag.Duration("patience", 2*time.Minute, "how long to wait for the last member")
 	logs       = flag.String("logs", "", "write the members' logs into this `folder`")
 )
 
@@ -26,9 +27,6 @@ type timing struct {
 	rest    time.Duration // before the first fault; its second half is measured
 	between time.Duration // from one fault to the next, at least
 }
-
-// patience is how long the test waits for the last member.
-const patience = 2 * time.Minute
 
 var faults = []struct {
 	name    string
@@ -105,9 +103,9 @@ func runFaults(c *cluster, pauses timing) (rows []row, atStart []string) {
 		t.Logf("%s %s: %s", time.Now().Format(time.TimeOnly), name, rows[len(rows)-1].cell)
 	}
 	started := time.Now()
-	converged, missing := c.await(patience, func(m *member) time.Time { return m.converged })
+	converged, missing := c.await(*patience, func(m *member) time.Time { return m.converged })
 	if missing > 0 {
-		t.Fatalf("%d members do not list all others after %v", missing, patience)
+		t.Fatalf("%d members do not list all others after %v, with %d false positives", missing, *patience, len(c.takeFalsePositives()))
 	}
 	add("converged after the last join", "%.1f s", max(0, converged.Sub(started).Seconds()))
 
@@ -127,9 +125,9 @@ func runFaults(c *cluster, pauses timing) (rows []row, atStart []string) {
 
 		before, began := readUsage(t), time.Now()
 		c.signal(victims, fault.signal)
-		known, missing := c.await(patience, func(m *member) time.Time { return m.removedAll(victims) })
+		known, missing := c.await(*patience, func(m *member) time.Time { return m.removedAll(victims) })
 		if missing > 0 {
-			t.Errorf("%s: %d members still list a victim after %v", fault.name, missing, patience)
+			t.Errorf("%s: %d members still list a victim after %v", fault.name, missing, *patience)
 			add(fault.name+": all know", "over %.0f s", patience.Seconds())
 			return rows, atStart
 		}

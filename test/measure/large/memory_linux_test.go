@@ -65,8 +65,8 @@ func measureMemory(c *cluster) (f footprint) {
 	const rest, pause, recovery = 30 * time.Second, 20 * time.Second, 15 * time.Second
 	t := c.t
 	time.Sleep(rest)
-	if _, missing := c.await(patience, func(m *member) time.Time { return m.converged }); missing > 0 {
-		t.Fatalf("%d members do not list all others after %v", missing, patience)
+	if _, missing := c.await(*patience, func(m *member) time.Time { return m.converged }); missing > 0 {
+		t.Fatalf("%d members do not list all others after %v", missing, *patience)
 	}
 	members := c.running()
 	var peaks []float64
@@ -83,9 +83,9 @@ func measureMemory(c *cluster) (f footprint) {
 	c.signal(victims, syscall.SIGSTOP)
 	time.Sleep(pause)
 	c.signal(victims, syscall.SIGCONT)
-	for deadline := time.Now().Add(patience); c.listsOf(victims) < c.size-1; time.Sleep(time.Second) {
+	for deadline := time.Now().Add(*patience); c.listsOf(victims) < c.size-1; time.Sleep(time.Second) {
 		if time.Now().After(deadline) {
-			t.Fatalf("only %d members list %s again after %v", c.listsOf(victims), victim.name, patience)
+			t.Fatalf("only %d members list %s again after %v", c.listsOf(victims), victim.name, *patience)
 		}
 	}
 	time.Sleep(recovery)
@@ -101,8 +101,8 @@ func memoryWithoutGarbage(c *cluster) (mean float64) {
 	for _, m := range members {
 		m.process.Signal(syscall.SIGINT)
 	}
-	if _, missing := c.await(patience, func(m *member) time.Time { return m.collected }); missing > 0 {
-		c.t.Fatalf("%d members have not collected their garbage after %v", missing, patience)
+	if _, missing := c.await(*patience, func(m *member) time.Time { return m.collected }); missing > 0 {
+		c.t.Fatalf("%d members have not collected their garbage after %v", missing, *patience)
 	}
 	for _, m := range members {
 		mean += m.megabytes(c.t, "RssAnon:") / float64(len(members))
