@@ -100,7 +100,12 @@ func (n *Network) StatsTo(name string) Stats {
 // LinkStats returns the counts of the link from one node to another. Packets to an
 // address that no node has ever had count for the link to the name "".
 func (n *Network) LinkStats(from, to string) Stats {
-	return n.sum(func(k linkKey) bool { return k == linkKey{from, to} })
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if l := n.links[linkKey{from, to}]; l != nil {
+		return l.stats
+	}
+	return Stats{}
 }
 
 func (n *Network) sum(include func(linkKey) bool) Stats {

@@ -2,6 +2,9 @@ package serf
 
 import (
 	"fmt"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -13,7 +16,9 @@ func TestEventsArriveWhileManyAreCutOff(t *testing.T) {
 	testkit.Heavy(t)
 	for _, size := range testkit.Sample(t, []int{9, 33, 64, 200}, []int{33}) {
 		run(t, func(c cluster) {
-			nodes := c.form(size)
+			requests := &pushPullLog{counts: map[targetAndSecond]int{}}
+			nodes := c.form(size, func(conf *Config) { conf.MemberlistConfig.LogOutput = requests })
+			requests.takeMost(nil) // the joins
 			healthy := nodes[:size-size/3]
 			var away []string
 			for _, n := range nodes[len(healthy):] {
@@ -31,12 +36,71 @@ func TestEventsArriveWhileManyAreCutOff(t *testing.T) {
 			for _, n := range healthy {
 				c.Mend(memberlisttest.Any, n.name)
 			}
-			pass(29 * time.Second)
+			if most := c.mostConnectionsInASecond(healthy, 29); most > 40 {
+				t.Errorf("one of %d members has got %d TCP connections in a second, want 40 at most", size, most)
+			}
+			if most := requests.takeMost(healthy); most == 0 || most > 8 {
+				t.Errorf("one of %d members has served %d push/pulls in a second, want 1 to 8", size, most)
+			}
 			for _, n := range healthy {
 				c.equal(fmt.Sprint("events at ", n.name, " of ", size), len(n.told("user ")), 5)
 			}
 		})
 	}
+}
+
+// mostConnectionsInASecond lets some seconds pass. It counts the connections among these nodes.
+func (c cluster) mostConnectionsInASecond(nodes []*node, seconds int) (most uint64) {
+	before := map[*node]uint64{}
+	for second := range seconds + 1 {
+		for _, n := range nodes {
+			var dials uint64
+			for _, from := range nodes {
+				dials += c.LinkStats(from.name, n.name).Dials
+			}
+			if second > 0 {
+				most = max(most, dials-before[n])
+			}
+			before[n] = dials
+		}
+		if second < seconds {
+			pass(time.Second)
+		}
+	}
+	return most
+}
+
+// pushPullLog reads the logs of all members, and counts the push/pulls that they begin.
+type pushPullLog struct {
+	mu     sync.Mutex
+	counts map[targetAndSecond]int
+}
+
+type targetAndSecond struct {
+	name   string
+	second int64
+}
+
+func (l *pushPullLog) Write(line []byte) (int, error) {
+	if _, target, ok := strings.Cut(string(line), "Initiating push/pull sync with: "); ok {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.counts[targetAndSecond{strings.Fields(target)[0], time.Now().Unix()}]++
+	}
+	return len(line), nil
+}
+
+// takeMost returns the most that one of the nodes has served in a second, since the last call.
+func (l *pushPullLog) takeMost(nodes []*node) (most int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for key, count := range l.counts {
+		if slices.ContainsFunc(nodes, func(n *node) bool { return n.name == key.name }) {
+			most = max(most, count)
+		}
+	}
+	clear(l.counts)
+	return most
 }
 
 func TestSuspicionRepeatsNoEventForARestartedMember(t *testing.T) {
