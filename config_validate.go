@@ -145,13 +145,15 @@ func (c *Config) willHaveKeys() bool {
 func (v *validator) logs() {
 	c := v.c
 	const choose = "; please choose a single log configuration setting"
-	if c.LogOutput != nil && c.Logger != nil {
+	_, isFallback := c.LogOutput.(logs.Fallback)
+	hasOutput := c.LogOutput != nil && !isFallback
+	if hasOutput && c.Logger != nil {
 		v.complainVerbatim("Logger", nil, "cannot specify both LogOutput and Logger"+choose)
 	}
 	if c.Slog != nil && c.Logger != nil {
 		v.complain("Slog", nil, "cannot specify both Slog and Logger"+choose)
 	}
-	if c.Slog != nil && c.LogOutput != nil {
+	if c.Slog != nil && hasOutput {
 		v.complain("Slog", nil, "cannot specify both Slog and LogOutput"+choose)
 	}
 }

@@ -1,45 +1,25 @@
-// Package memberlisttest has a network in memory for testing programs that use package
-// memberlist.
+// Package memberlisttest runs clusters on a network in memory, for testing programs that use
+// package memberlist.
 //
 // The network can delay, lose, duplicate and reorder packets, cut links, divide the
 // cluster and pause nodes. In a testing/synctest bubble time is virtual, so a test waits
-// for a minute without taking one. This test separates one of three members and checks
-// that the others notice:
+// for a minute without taking one. This test kills one of three members:
 //
-//	func TestPartition(t *testing.T) {
+//	func TestCrash(t *testing.T) {
 //		synctest.Test(t, func(t *testing.T) {
-//			network := memberlisttest.New(memberlisttest.Options{
-//				Faults: memberlisttest.Faults{Latency: time.Millisecond},
-//			})
-//			defer network.Close()
-//
-//			members := map[string]*memberlist.Memberlist{}
-//			for _, name := range []string{"a", "b", "c"} {
-//				conf := memberlist.DefaultLANConfig()
-//				conf.Name = name
-//				conf.Transport = network.Transport(name)
-//				m, err := memberlist.Create(conf)
-//				if err != nil {
-//					t.Fatal(err)
-//				}
-//				defer m.Shutdown()
-//				if _, err := m.Join([]string{"10.0.0.1:7946"}); err != nil { // the address of a
-//					t.Fatal(err)
-//				}
-//				members[name] = m
-//			}
-//
-//			network.Partition([]string{"c"}) // c is alone, a and b are together
-//			time.Sleep(time.Minute)          // a minute of virtual time
-//			synctest.Wait()                  // until every goroutine waits for time to pass
-//			if n := members["a"].NumMembers(); n != 2 {
-//				t.Errorf("a sees %d members, want 2", n)
+//			c := memberlisttest.NewCluster(t, 3, nil)
+//			c.Kill("n3")
+//			c.Wait() // until all lists agree
+//			if _, ok := c.Member("n1").Member("n3"); ok {
+//				t.Error("n1 still lists n3")
 //			}
 //		})
 //	}
 //
-// The network must be made inside the bubble, and each Memberlist must be shut down
-// before the bubble ends. Outside a bubble the same network runs in real time.
+// [NewClusterOf] runs your own service on each member. To decide yourself who joins whom, make a
+// [Network] with [New] inside the bubble, and shut each Memberlist down before the bubble ends.
+//
+// Outside a bubble the same network runs in real time.
 // With -race, also pass -cpu 1: the race detector of Go 1.26 can crash if two goroutines
 // of a bubble find their timers due at the same time. Virtual time stands still while a goroutine
 // waits for a mutex. So do not hold a contended mutex around Members while an event callback sleeps
@@ -47,14 +27,14 @@
 //
 // # What a test can do
 //
-//   - [Network.Transport] adds a node.
+//   - A [Cluster] kills, stops, restarts and adds members. Without one, [Network.Transport] adds a node.
 //   - [Network.SetFaults] and [Network.SetLink] change the [Faults], such as latency and
 //     loss, of all links or of one link. A link is one direction between two nodes.
 //   - [Network.Cut] and [Network.Partition] stop the traffic between nodes, and
 //     [Network.Heal] lets it pass again.
 //   - [Network.Pause] and [Network.Resume] suspend a node.
 //   - [Transport.Shutdown] is a killed process, and Network.Partition a host that loses
-//     power. Set Config.Wires to 2 on all members, the default with real sockets: otherwise
+//     power. Without a Cluster, set Config.Wires to 2, the default with real sockets: otherwise
 //     the others need seconds to notice a killed process.
 //   - [Events] records who joined, left and failed. [Network.Stats] counts packets.
 //

@@ -147,6 +147,12 @@ func (t *Transport) Shutdown() error {
 	return nil
 }
 
+func (t *Transport) isOpen() bool {
+	t.network.mu.Lock()
+	defer t.network.mu.Unlock()
+	return !t.closed
+}
+
 // shut is Shutdown with Network.mu held.
 func (t *Transport) shut(now time.Time) {
 	if t.closed {

@@ -68,19 +68,12 @@ func TestWhoTakesKeys(t *testing.T) {
 
 func TestTagsOfSerfChooseTheOwners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memberlisttest.New(memberlisttest.Options{})
-		defer network.Close()
-		var all []*serf.Serf
-		for _, name := range []string{"a", "b"} {
-			c := serf.DefaultConfig()
-			c.NodeName, c.LogOutput, c.MemberlistConfig = name, io.Discard, config(network, name)
-			s, err := serf.Create(c)
-			check(t, err)
-			defer s.Shutdown()
-			_, err = s.Join([]string{firstAddress}, false)
-			check(t, err)
-			all = append(all, s)
-		}
+		c := memberlisttest.NewClusterOf(t, 0, func(list *memberlist.Config) (*serf.Serf, error) {
+			conf := serf.DefaultConfig()
+			conf.NodeName, conf.LogOutput, conf.MemberlistConfig = list.Name, io.Discard, list
+			return serf.Create(conf)
+		})
+		all := []*serf.Serf{c.Add("a"), c.Add("b")}
 		r := New(all[0].Memberlist(), Options{Filter: func(n *memberlist.Node) bool { return serf.TagsOf(n)["warm"] != "" }})
 		steps := []func() error{
 			func() error { return all[1].SetTags(map[string]string{"warm": "yes"}) },

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,18 +36,20 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 }
 
+// With these two methods, a memberlisttest.Cluster can run replicas.
+func (r *replica) Memberlist() *memberlist.Memberlist { return r.list }
+func (r *replica) Close() error                       { return r.server.Close() }
+
 func TestNoRequestFailsInARollingRestart(t *testing.T) {
 	defer func(real http.RoundTripper) { http.DefaultTransport = real }(http.DefaultTransport)
 	synctest.Test(t, func(t *testing.T) {
-		network := memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond}})
-		defer network.Close()
-		launch := func(name string) *replica {
-			conf, _, _ := parse([]string{"-name", name})
-			conf.Transport, conf.Wires = network.Transport(name), 2
-			return must(start(t.Context(), conf, "10.0.0.1", listener{network.Transport(name + "-http"), make(chan struct{})}))
-		}
-		replicas := []*replica{launch("a"), launch("b"), launch("c"), launch("d")}
-		client := network.Transport("client")
+		var c *memberlisttest.Cluster[*replica]
+		c = memberlisttest.NewClusterOf(t, 0, func(conf *memberlist.Config) (*replica, error) {
+			return start(t.Context(), conf, "10.0.0.1", listener{c.Network.Transport(conf.Name + "-http"), make(chan struct{})})
+		})
+		c.Network.SetFaults(memberlisttest.Faults{Latency: time.Millisecond})
+		replicas := []*replica{c.Add("a"), c.Add("b"), c.Add("c"), c.Add("d")}
+		client := c.Network.Transport("client")
 		http.DefaultTransport = &http.Transport{DisableKeepAlives: true, DialContext: func(_ context.Context, _, addr string) (net.Conn, error) {
 			return client.DialTimeout(addr, time.Second)
 		}}
@@ -56,17 +59,19 @@ func TestNoRequestFailsInARollingRestart(t *testing.T) {
 			}
 		}
 		for i := 1; i < len(replicas); i++ {
-			time.Sleep(5 * time.Second)
-			next := make(chan *replica, 1)
-			go func() { must(0, replicas[i].stop()); next <- launch(fmt.Sprint("new", i)) }()
-			for key := range 100 {
-				put(key)
-			}
-			replicas[i] = <-next
+			c.Wait()
+			var requests sync.WaitGroup
+			requests.Go(func() {
+				for key := range 100 {
+					put(key)
+				}
+			})
+			must(0, replicas[i].stop())
+			c.Add(fmt.Sprint("new", i))
+			requests.Wait()
 		}
 		put("pears")
-		for _, r := range replicas {
-			defer r.stop()
+		for _, r := range c.Members() {
 			if status, body := request(r, "GET", "/cache/pears", ""); body != "ripe" {
 				t.Errorf("%v: status %d: %s", r.list, status, body)
 			}
@@ -82,31 +87,17 @@ func request(r *replica, method, path, body string) (status int, answer string) 
 
 func TestPartitionGivesAKeyTwoOwners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memberlisttest.New(memberlisttest.Options{Seed: 1})
-		defer network.Close()
-		var rings []*ring.Ring
-		for _, name := range []string{"a", "b", "c", "d"} {
-			conf := memberlist.DefaultLANConfig()
-			conf.Name, conf.LogOutput = name, t.Output()
-			conf.Transport = network.Transport(name)
-			conf.Wires = 2 // fast crash detection, as with real sockets
-			list, err := memberlist.Create(conf)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer list.Shutdown()
-			list.Join([]string{"10.0.0.1:7946"}) // the address of the first node
-			rings = append(rings, ring.New(list, ring.Options{}))
-		}
+		c := memberlisttest.NewCluster(t, 4, nil)
+		first, last := ring.New(c.Member("n1"), ring.Options{}), ring.New(c.Member("n4"), ring.Options{})
 		agree := func() bool {
-			time.Sleep(2 * time.Minute) // virtual time
-			return rings[0].Owner("figs").Name == rings[3].Owner("figs").Name
+			c.Wait()
+			return first.Owner("figs").Name == last.Owner("figs").Name
 		}
-		network.Partition([]string{"a", "b"}, []string{"c", "d"})
+		c.Network.Partition([]string{"n1", "n2"}, []string{"n3", "n4"})
 		if agree() {
 			t.Error("one owner during the partition")
 		}
-		network.Heal()
+		c.Network.Heal()
 		if !agree() {
 			t.Error("two owners after the partition")
 		}

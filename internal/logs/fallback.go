@@ -1,0 +1,9 @@
+package logs
+
+// Fallback is a LogOutput that the program has not chosen. So the program may still set Logger or Slog, which take its place.
+type Fallback func(line []byte)
+
+func (f Fallback) Write(line []byte) (int, error) {
+	f(line)
+	return len(line), nil
+}

@@ -1,0 +1,30 @@
+package memberlisttest
+
+import (
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/swimguard/memberlist/internal/logs"
+)
+
+// testLog writes the logs of all members to a test, until close. A write to a finished test would panic.
+type testLog struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+// of returns the LogOutput of a member.
+func (l *testLog) of(name string) io.Writer {
+	return logs.Fallback(func(line []byte) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		fmt.Fprintf(l.to, "%s %s", name, line)
+	})
+}
+
+func (l *testLog) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.to = io.Discard
+}

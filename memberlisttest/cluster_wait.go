@@ -1,0 +1,129 @@
+package memberlisttest
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/peek"
+)
+
+const (
+	// The default of Cluster.Timeout. A member that is cut off alone gives up the others only after several rounds of probes.
+	baseTimeout     = 2 * time.Minute
+	probesPerMember = 20
+
+	// Wait looks at the lists this often in a ProbeInterval.
+	looksPerProbe = 10
+
+	// Wait takes the ProbeInterval to be in this range, because tests also set it to zero or to hours.
+	shortestProbe = 20 * time.Millisecond
+	longestProbe  = 5 * time.Second
+)
+
+// Wait waits until the lists agree: each running member lists exactly those running members that it can reach, with their
+// present metadata, and suspects none. So during a partition, each side must list only itself.
+// The others must have removed a paused member, whose own list does not count.
+//
+// With names, Wait waits until these members list exactly each other, and ignores the lists of the rest.
+// Use that to say what you expect of packet loss, or of a cut in one direction.
+//
+// The lists must stay so for one ProbeInterval. In that time, callbacks and rings catch up, and new members open their
+// connections for crash detection. After [Cluster.Timeout], Wait fails the test, and prints who lists whom.
+func (c *Cluster[M]) Wait(names ...string) {
+	c.t.Helper()
+	for _, name := range names {
+		if !c.named(name).transport.isOpen() {
+			c.t.Fatalf("memberlisttest: cannot wait for %s, which has ended", name)
+		}
+	}
+	interval := c.probeInterval()
+	timeout := cmp.Or(c.Timeout, baseTimeout+time.Duration(probesPerMember*len(c.all()))*interval)
+	deadline := time.Now().Add(timeout)
+	for agreed := 0; agreed <= looksPerProbe; time.Sleep(interval / looksPerProbe) {
+		groups := c.groups(names)
+		switch {
+		case !slices.ContainsFunc(groups, group[M].disagrees):
+			agreed++
+		case time.Now().Before(deadline):
+			agreed = 0
+		default:
+			c.t.Fatalf("memberlisttest: the lists do not agree after %v:%s", timeout, describe(groups))
+		}
+	}
+}
+
+func (c *Cluster[M]) probeInterval() time.Duration {
+	interval := shortestProbe
+	for _, p := range c.running() {
+		interval = max(interval, p.probeInterval)
+	}
+	return min(interval, longestProbe)
+}
+
+// group is members that should list exactly each other, by name.
+type group[M any] map[string]*process[M]
+
+// groups returns the named members as one group or, without names, the parts of the network.
+func (c *Cluster[M]) groups(names []string) []group[M] {
+	c.t.Helper()
+	parts := [][]string{names}
+	if len(names) == 0 {
+		parts = c.Network.parts(namesOf(c.running()))
+	}
+	var groups []group[M]
+	for _, part := range parts {
+		g := group[M]{}
+		for _, name := range part {
+			g[name] = c.named(name)
+		}
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+func (g group[M]) disagrees() bool {
+	for _, p := range g {
+		listed := peek.Members(p.list)
+		isWrong := func(n *memberlist.Node) bool { return g[n.Name] == nil || g.remark(n) != "" }
+		if len(listed) != len(g) || slices.ContainsFunc(listed, isWrong) {
+			return true
+		}
+	}
+	return false
+}
+
+// remark says how an entry of a list differs from its member, or is empty.
+func (g group[M]) remark(n *memberlist.Node) string {
+	p := g[n.Name]
+	switch {
+	case n.State == memberlist.StateSuspect:
+		return " (suspect)"
+	case p != nil && !bytes.Equal(n.Meta, p.list.LocalNode().Meta):
+		return " (old metadata)"
+	}
+	return ""
+}
+
+// describe returns lines that say who lists whom.
+func describe[M any](groups []group[M]) string {
+	var b strings.Builder
+	for _, g := range groups {
+		names := slices.Sorted(maps.Keys(g))
+		fmt.Fprintf(&b, "\nwant %s to list exactly each other:", strings.Join(names, ", "))
+		for _, name := range names {
+			var listed []string
+			for _, n := range peek.Members(g[name].list) {
+				listed = append(listed, n.Name+g.remark(n))
+			}
+			slices.Sort(listed)
+			fmt.Fprintf(&b, "\n  %s lists %s", name, strings.Join(listed, ", "))
+		}
+	}
+	return b.String()
+}
