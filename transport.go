@@ -93,7 +93,9 @@ type Transport interface {
 	// PacketCh returns the channel on which received packets are delivered.
 	PacketCh() <-chan *Packet
 
-	// DialTimeout opens a stream to addr and gives up after timeout.
+	// DialTimeout opens a stream to addr and gives up after timeout. If no connection was opened,
+	// the error should wrap a *net.OpError with the Op "dial", as those of package net do. Package
+	// seeds may take another error for a failed handshake with a running node, and wait for that node.
 	DialTimeout(addr string, timeout time.Duration) (net.Conn, error)
 
 	// StreamCh returns the channel on which streams that others opened are delivered.

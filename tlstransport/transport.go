@@ -138,7 +138,7 @@ func (t *Transport) dial(ctx context.Context, addr string, conf *tls.Config) (ne
 		raw, err = sockets.Dial(ctx, t.bound.Addr(), addr)
 	}
 	if err != nil {
-		return nil, err
+		return nil, sockets.NotConnected(err)
 	}
 	c := t.newConn(raw, keepAlive)
 	if conf != nil {

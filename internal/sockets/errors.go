@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -36,27 +37,40 @@ func Refused(err error) bool {
 // PortClosed is Refused, but also believes what TypeDialError has read in a text. That is too weak to declare a member dead.
 func PortClosed(err error) bool { return Refused(err) || errors.Is(err, errClosedPort) }
 
-// FoundNobody reports whether a transport's dial has failed before anybody answered: the port is closed, or the
-// host is silent or has no route. A dial may include a handshake, so any other error counts as an answer.
+// FoundNobody reports whether a transport's dial has failed before it had a connection, for
+// whatever cause. The dial of a program's own transport may include a handshake, so an error that
+// does not show which step has failed counts as an answer.
 func FoundNobody(err error) bool {
 	if errors.As(err, new(*reason.Error)) || errors.Is(err, ErrAccepted) {
 		return false
 	}
-	if op, ok := backport.AsType[*net.OpError](err); ok && op.Op == "dial" {
+	if op, ok := backport.AsType[*net.OpError](err); ok && slices.Contains(connectOps, op.Op) {
 		return true
 	}
 	netErr, ok := backport.AsType[net.Error](err)
 	timedOut := ok && netErr.Timeout()
 	noRoute := errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTUNREACH)
-	return timedOut || noRoute || PortClosed(err) || errors.Is(err, errOutOfReach)
+	return timedOut || noRoute || PortClosed(err) || errors.Is(err, errNotConnected)
+}
+
+// connectOps are the values of net.OpError.Op for opening a connection: directly, through SOCKS,
+// and through an HTTP proxy. Unlike the causes, they are the same on all systems.
+var connectOps = []string{"dial", "socks connect", "proxyconnect"}
+
+// NotConnected makes FoundNobody true for the error of a dialer that only opens a connection.
+func NotConnected(err error) error {
+	if FoundNobody(err) {
+		return err // callers may assert its type
+	}
+	return reason.Tag(err, errNotConnected)
 }
 
 // ErrAccepted matches the timeout of a dial whose connection was accepted, and then got no answer.
 var ErrAccepted = errors.New("has accepted the connection, but does not answer")
 
 var (
-	errClosedPort = errors.New("the port is closed")
-	errOutOfReach = errors.New("the host is silent or has no route")
+	errClosedPort   = errors.New("the port is closed")
+	errNotConnected = errors.New("no connection was opened")
 )
 
 // TypeDialError gives a type to the error of a program's own transport or dialer, if that has kept only the text of its
@@ -70,11 +84,12 @@ func TypeDialError(err error) error {
 		return err
 	}
 	says := func(text string) bool { return strings.Contains(cause.Error(), text) }
+	namesConnect := slices.ContainsFunc(connectOps, func(op string) bool { return says(op + " tcp") })
 	switch {
 	case says("connection refused"), says("actively refused"):
 		return reason.Tag(err, errClosedPort)
-	case says("timeout"), says("timed out"), says("unreachable"), says("no route to"):
-		return reason.Tag(err, errOutOfReach)
+	case namesConnect, says("timeout"), says("timed out"), says("unreachable"), says("no route to"):
+		return reason.Tag(err, errNotConnected)
 	}
 	return err
 }
