@@ -2,13 +2,16 @@ package seeds
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/problem"
 )
 
-// Ready is a readiness probe. It returns nil if the node should get requests, and otherwise an error that says why not:
+// Ready is a readiness probe. It returns nil if the node has joined and knows of no reason why the
+// members would not list it. Otherwise the error says what is wrong:
 //
 //	go seeds.Follow(ctx, list, source)
 //	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
@@ -19,7 +22,7 @@ import (
 //
 // A node that has not joined lists only itself, and would own every key. So it becomes ready only
 //
-//   - when it has another member;
+//   - when it lists another member, which with ConfirmNewcomers must have answered a ping;
 //   - when the source of [Follow] names no address, or only the node's own;
 //   - when no other address has accepted a connection for a minute, if the source also names the node itself, or
 //     has no address at all. So neither a first start nor the loss of all members hangs, even if the others start only
@@ -29,9 +32,13 @@ import (
 // A node that is not among its seeds, or whose join a seed refuses, stays unready until it has joined. So in Kubernetes the
 // seed must be a headless Service: a cluster IP leads only to ready pods. Without Follow only the first rule applies.
 //
-// Ready fails again once the node has begun to leave or is shut down, while another node has its name, and while the
-// others cannot reach it. It does not fail when the other members are gone. Ready never waits for the network or for
-// callbacks. Do not use it for a liveness probe.
+// Ready fails again once the node has begun to leave or is shut down, while another node has its name, while the
+// others cannot reach its address, and while it knows that they hide it for packet loss.
+//
+// A node that is cut off from all members stays ready. It cannot tell that from the failure of all
+// others, and a fault of the network must not take every replica out of service.
+//
+// Ready never waits for the network or for callbacks. Do not use it for a liveness probe.
 func Ready(list *memberlist.Memberlist) error {
 	node := peek.SeedsOf(list)
 	state, s := node.Readiness(), list.Status()
@@ -48,6 +55,8 @@ func Ready(list *memberlist.Memberlist) error {
 		return errors.New("not ready: the members list another node under this name, at " + s.NameTakenBy)
 	case s.Unreachable:
 		return errors.New("not ready: the members cannot reach this node at " + s.Address)
+	case slices.ContainsFunc(s.Problems(), isPacketLoss):
+		return errors.New("not ready: the members hide this node, because it loses most of its packets")
 	case state.Joined.Load():
 		return nil
 	case s.JoinError != "":
@@ -56,6 +65,8 @@ func Ready(list *memberlist.Memberlist) error {
 		return errors.New("not ready: this node has not joined yet")
 	}
 }
+
+func isPacketLoss(p memberlist.Problem) bool { return p.Code == problem.PacketLoss.Code }
 
 // OnReady makes Follow call ready once, on the goroutine of Follow, when the node has joined or appears to be the first
 // member, by the rules of [Ready].
@@ -69,7 +80,7 @@ type readiness struct {
 	ready  func() // of OnReady, or nil
 	joined bool
 	node   peek.Seeds
-	began  time.Time
+	began  time.Time // of the wait for aloneFor
 	warned bool
 }
 
@@ -102,6 +113,9 @@ func (r *readiness) update(members int, isMember map[string]bool, complete, untr
 		case !isHostName(address):
 			others++
 		}
+	}
+	if perhapsOwn > 0 && r.node.KnowsOthers() { // a seed runs, although Members may hide it
+		r.began = time.Now()
 	}
 	onlyOne := complete && own == len(isMember)
 	mayBeFirst := own+perhapsOwn > 0 || others == 0

@@ -19,8 +19,12 @@ type Seeds interface {
 	// JoinError returns the error behind Status.JoinError, or nil.
 	JoinError() error
 
-	// HasJoined reports whether the node has merged a table with another member, and has delivered the events of that merge.
+	// HasJoined reports whether the node has merged a table with another member, has delivered the
+	// events of that merge, and has listed another member, which ConfirmNewcomers delays.
 	HasJoined() bool
+
+	// KnowsOthers reports whether the node has another member, even one that Members hides.
+	KnowsOthers() bool
 
 	// Readiness returns what seeds.Follow and seeds.Ready share about this node.
 	Readiness() *Readiness

@@ -12,7 +12,8 @@ import (
 // view is the list that Members copies. A change appears in it after the EventDelegate
 // has been told, so it can be older than the table of the protocol.
 type view struct {
-	count atomic.Int64 // len(roster.Nodes)
+	count     atomic.Int64 // len(roster.Nodes)
+	hadOthers atomic.Bool  // count has been above 1
 
 	mu       sync.Mutex // leaf; held for one copy of the list at most
 	roster   swim.Roster
@@ -35,6 +36,9 @@ func (v *view) publish(n *swim.Notice, hideSuspicions bool) bool {
 		delete(v.byName, n.Node.Name)
 	} else if v.byName != nil {
 		v.byName[n.Node.Name] = &n.Node.Node
+	}
+	if len(v.roster.Nodes) > 1 {
+		v.hadOthers.Store(true)
 	}
 	v.count.Store(int64(len(v.roster.Nodes)))
 	if v.changed != nil {
@@ -121,6 +125,9 @@ func (b *Inbox) Room() int {
 
 // NumMembers returns len(Members()), without a lock.
 func (b *Inbox) NumMembers() int { return int(b.view.count.Load()) }
+
+// HasListedOthers reports whether Members has ever had more than one node.
+func (b *Inbox) HasListedOthers() bool { return b.view.hadOthers.Load() }
 
 // Self returns this node as it was last published.
 func (b *Inbox) Self() *swim.Node { return b.self.Load() }

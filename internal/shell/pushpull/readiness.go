@@ -29,12 +29,15 @@ func (e *Exchanger) JoinError() error { return e.report.JoinError() }
 // HasJoined implements peek.Seeds.
 func (e *Exchanger) HasJoined() bool {
 	delivered := e.firstMerge.Load()
-	return delivered != nil && (*delivered)()
+	return delivered != nil && (*delivered)() && e.inbox.HasListedOthers()
 }
+
+// KnowsOthers implements peek.Seeds.
+func (e *Exchanger) KnowsOthers() bool { return !driver.Get(e.driver, (*core.Core).Alone) }
 
 // noteMerge follows the last part of a merge. The first one that leaves this node with another member is its join.
 func (e *Exchanger) noteMerge() {
-	if e.firstMerge.Load() == nil && !driver.Get(e.driver, (*core.Core).Alone) {
+	if e.firstMerge.Load() == nil && e.KnowsOthers() {
 		e.firstMerge.CompareAndSwap(nil, backport.New(e.inbox.Delivered()))
 	}
 }
