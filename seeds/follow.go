@@ -66,9 +66,12 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // An address that source keeps naming, and that stays outside the cluster, is among [memberlist.Status.Problems].
 // So is a source that keeps failing: after 40 s if the node is alone, and otherwise after ten minutes.
 //
-// Follow returns the cause of ctx when that ends, and otherwise ErrLeft or ErrShutdown after it next asks source. Run one
-// Follow for a node, with [All] for several sources.
+// Follow returns the cause of ctx when that ends, and ErrShutdown as soon as the node is shut down.
+// Both end the context of source too. After Leave it returns ErrLeft when it next asks source.
+// Run one Follow for a node, with [All] for several sources.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
+	ctx, cancel := peek.SeedsOf(list).UntilShutdown(ctx)
+	defer cancel()
 	f := newFollower(list, source)
 	for _, option := range options {
 		option(f)

@@ -1,12 +1,16 @@
 package peek
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 )
 
 // Seeds is what package seeds and the agent need to know about the joins of a node.
 type Seeds interface {
+	// UntilShutdown returns a context that also ends with the node, with the cause ErrShutdown.
+	UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc)
+
 	// IsOwnAddress reports whether an address from LookupSeeds can lead only to this node.
 	IsOwnAddress(address string) bool
 

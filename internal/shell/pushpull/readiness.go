@@ -1,6 +1,7 @@
 package pushpull
 
 import (
+	"context"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/backport"
@@ -10,6 +11,11 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
+
+// UntilShutdown implements peek.Seeds.
+func (e *Exchanger) UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc) {
+	return e.life.Bind(ctx)
+}
 
 // IsOwnAddress implements peek.Seeds.
 func (e *Exchanger) IsOwnAddress(address string) bool {
