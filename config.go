@@ -124,7 +124,8 @@ type Config struct {
 	// AdvertiseAddr is the IP address at which others reach this node. It is needed behind
 	// NAT or with several interfaces. Empty lets the Transport choose: NetTransport takes
 	// the bound address or, if bound to all interfaces, the first private address of this
-	// machine. Custom transports may accept other texts. Read at Create.
+	// machine. An IPv6 address may be in brackets. Custom transports may accept other texts.
+	// Read at Create.
 	AdvertiseAddr string
 
 	// AdvertisePort is the port at which others reach this node, 0 to 65535; 0

@@ -5,7 +5,6 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -204,7 +203,7 @@ func (v *validator) addresses() {
 			v.tolerateIf(true, listensEverywhere, nil)
 		}
 		if a := c.AdvertiseAddr; a != "" {
-			ip, err := netip.ParseAddr(a)
+			ip, err := resolve.ParseIP(a)
 			if err != nil {
 				v.complainVerbatim("AdvertiseAddr", a, "failed to get final advertise address: failed to parse advertise address %q", a)
 			} else if ip.IsUnspecified() || ip.Zone() != "" {

@@ -184,8 +184,8 @@ func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, err
 	bound := int(t.sockets[0].Port())
 	if ip != "" {
 		t.bridge.Chose(netip.Addr{})
-		addr := net.ParseIP(ip)
-		if addr == nil {
+		addr, err := resolve.ParseIP(ip)
+		if err != nil || addr.Zone() != "" {
 			return nil, 0, fmt.Errorf("failed to parse advertise address %q", ip)
 		}
 		if port < 0 || port > 65535 {
@@ -194,10 +194,7 @@ func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, err
 		if port == 0 {
 			port = bound
 		}
-		if ip4 := addr.To4(); ip4 != nil {
-			addr = ip4
-		}
-		return addr, port, nil
+		return addr.Unmap().AsSlice(), port, nil
 	}
 	if t.sockets[0].Addr.IsUnspecified() {
 		addr, err := t.hostAddr()

@@ -345,3 +345,16 @@ func TestNetTransportCarriesPackets(t *testing.T) {
 func boundAt(tr *memberlist.NetTransport, ip string) string {
 	return net.JoinHostPort(ip, strconv.Itoa(tr.GetAutoBindPort()))
 }
+
+func TestAdvertiseAddrInBrackets(t *testing.T) {
+	conf := memberlist.DefaultLocalConfig()
+	conf.BindAddr, conf.BindPort, conf.AdvertiseAddr, conf.LogOutput = "127.0.0.1", 0, "[::1]", io.Discard
+	list, err := memberlist.Create(conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer list.Shutdown()
+	if got := list.LocalNode().Addr; !got.Equal(net.IPv6loopback) {
+		t.Errorf("advertises %v", got)
+	}
+}

@@ -39,7 +39,7 @@ var (
 func DNS(name string) Source {
 	host, port, err := net.SplitHostPort(name)
 	if err != nil {
-		host = name
+		host = strings.Trim(name, "[]")
 	}
 	return func(ctx context.Context) ([]string, error) {
 		ips, err := lookupHost(ctx, host)

@@ -24,6 +24,7 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -143,7 +144,7 @@ func (h *Hub) Advertise(bound netip.AddrPort, ip string, port int) (net.IP, int,
 		}
 	}
 	h.bridge.Chose(chosen)
-	addr, err := netip.ParseAddr(ip)
+	addr, err := resolve.ParseIP(ip)
 	port = cmp.Or(port, int(bound.Port()))
 	if err != nil || addr.IsUnspecified() || port <= 0 || port > 65535 {
 		return nil, 0, fmt.Errorf("cannot advertise IP address %q and port %d: set AdvertiseAddr and AdvertisePort to where others reach this node", ip, port)

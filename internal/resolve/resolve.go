@@ -158,6 +158,21 @@ func split(arg string, defaultPort uint16) (name, host string, port uint16, err 
 	return name, host, port, nil
 }
 
+// AdviseBrackets adds advice to an error about arg, if arg may be an IPv6 address and a port
+// without brackets. Such an argument cannot be refused, because "fd00::1:7946" is an address too.
+func AdviseBrackets(arg string, err error) error {
+	host := arg[strings.Index(arg, "/")+1:]
+	colon := strings.LastIndex(host, ":")
+	if colon < 0 {
+		return err
+	}
+	meant, malformed := netip.ParseAddrPort("[" + host[:colon] + "]" + host[colon:])
+	if malformed != nil {
+		return err
+	}
+	return fmt.Errorf("%w; if %d is the port, write %v", err, meant.Port(), meant)
+}
+
 // RefuseDiscoveryPrefix returns an error with this library's spelling if an address has a prefix of Loki, Alloy or Thanos.
 func RefuseDiscoveryPrefix(address string) error {
 	switch prefix, rest, ok := strings.Cut(address, "+"); {

@@ -323,3 +323,20 @@ func TestStrayBracketsAroundAHostWithoutPortAreIgnored(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviseBrackets(t *testing.T) {
+	cause := errors.New("failed")
+	for arg, want := range map[string]string{
+		"fd00::1:7946":         "[fd00::1]:7946",
+		"a/fd00::1:17946":      "[fd00::1]:17946",
+		"1:2:3:4:5:6:7:8:7946": "[1:2:3:4:5:6:7:8]:7946",
+		"fe80::1%eth0:7946":    "[fe80::1%eth0]:7946",
+
+		"": "", "fd00::1": "", "fd00::1:a": "", "[fd00::1:7946]": "", "[fd00::1]:7946": "", "10.0.0.1:7946": "", "host:7946": "",
+	} {
+		err := AdviseBrackets(arg, cause)
+		if _, got, _ := strings.Cut(err.Error(), "write "); got != want || !errors.Is(err, cause) {
+			t.Errorf("%q: %v", arg, err)
+		}
+	}
+}

@@ -68,7 +68,7 @@ func splitAddress(text, host string, port int) (string, int, error) {
 	if h != "" || err != nil {
 		ip, err := lookUp(h)
 		if err != nil {
-			return "", 0, err
+			return "", 0, resolve.AdviseBrackets(text, err)
 		}
 		host = ip.String()
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
 )
@@ -62,7 +63,7 @@ func (a *Agent) createMember(in inbox) (err error) {
 		}
 	}
 	if failed, ok := backport.AsType[*net.OpError](err); ok && failed.Op == "listen" {
-		return bindError(failed)
+		return resolve.AdviseBrackets(a.o.bind, bindError(failed))
 	}
 	if err == nil {
 		a.onClose(func() {

@@ -30,6 +30,7 @@ func TestSplitAddress(t *testing.T) {
 		{"::1%lo]:80", "", 0, "is not an IP address"},
 		{"[::1%lo]]", "", 0, "is not an IP address"},
 		{"[::1]80", "", 0, "is not an IP address"},
+		{"fd00::1:17946", "", 0, "write [fd00::1]:17946"},
 		{"", "", 0, "is not an IP address"},
 		{"localhost", "127.0.0.1", 7946, ""},
 		{"localhost:80", "127.0.0.1", 80, ""},
