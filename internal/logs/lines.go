@@ -107,6 +107,10 @@ var (
 		"Refuting a {accusation} message (from: {accuser})",
 		"Another member has reported this node as suspect or dead, by gossip or in a `push/pull`. This node answers that it is alive.",
 		"Nothing after a restart. If it repeats, look for lost packets or an overloaded host, here or there.")
+	Rejoined = event(info, "rejoined after a restart",
+		"Refuting a dead message (from: {member}). This node has rejoined: that was its own leave message from before its restart",
+		"The members still listed this node as left. Nobody has reported it as failed.",
+		"Nothing after a restart. Otherwise look for a second node of this name.")
 	RefutedAlive = event(info, "corrected old news about this node",
 		"Refuting an alive message for '{member}'",
 		"Others still know this node as it was before its restart.",
@@ -121,7 +125,7 @@ var (
 		"Give this node another name.")
 	Stays = event(info, "member stays",
 		"{member} was said to leave, but it answers that it stays",
-		"A second node of that name has left, or an attacker has forged a leave message.",
+		"The member has restarted right after its leave, a second node of that name has left, or an attacker has forged a leave message.",
 		"Nothing. If it repeats, look for a second node of that name.")
 	Moved = event(info, "member has a new address",
 		"Updating address for left or failed node {member} from {old} to {new}",

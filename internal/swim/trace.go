@@ -103,6 +103,8 @@ const (
 	TraceLossy
 	// Node is no longer hidden for that reason.
 	TraceLossEnded
+	// This node, named Node, refuted the leave message that it had sent before its restart.
+	TraceRejoined
 )
 
 // Violation is an invariant of the core that does not hold.

@@ -57,6 +57,8 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 			r.accused.Store(began.UnixNano())
 			r.Log.Write(logs.Refuted, e.From, e.Node)
 		}
+	case swim.TraceRejoined:
+		r.Log.Write(logs.Rejoined, e.Node)
 	case swim.TraceConflict:
 		r.Log.Write(logs.Conflict, e.Node, e.From, e.To, oldState(e.N))
 	case swim.TraceNameTaken:

@@ -372,6 +372,8 @@ func traceText(e swim.TraceEvent) string {
 		return "false alarm about " + e.Node
 	case swim.TraceRefuted:
 		return fmt.Sprintf("refute %s from %s", e.From, e.Node)
+	case swim.TraceRejoined:
+		return "rejoined"
 	case swim.TraceReclaimed:
 		return fmt.Sprintf("%s moves from %s to %s", e.Node, e.From, e.To)
 	case swim.TraceNameTaken:

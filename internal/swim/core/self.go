@@ -86,7 +86,13 @@ func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
 	if now.Sub(c.own.announced) >= c.p.ProbeInterval {
 		c.adjustHealth(1)
 	}
-	c.trace(swim.TraceEvent{Kind: swim.TraceRefuted, Node: from, From: kind})
+	isOwnLeave := kind == "dead" && from == c.p.Name
+	inFirstMerge := c.merge.running && c.merge.origin.first
+	if isOwnLeave && (c.justStarted(now) || inFirstMerge) {
+		c.trace(swim.TraceEvent{Kind: swim.TraceRejoined, Node: from})
+	} else {
+		c.trace(swim.TraceEvent{Kind: swim.TraceRefuted, Node: from, From: kind})
+	}
 	c.own.accusedAt = now
 	c.announce(now)
 }
