@@ -76,6 +76,7 @@ func names(places []Place) string {
 	return human.Names(all)
 }
 
+// sentence names no cause for silence: a frozen process, a dead host and a cut link look the same.
 func (m *Map) sentence(f *Finding) string {
 	where, other := names(f.Where), names(f.Other)
 	self := m.byName[m.o.Self]
@@ -94,19 +95,19 @@ func (m *Map) sentence(f *Finding) string {
 	text := ""
 	switch {
 	case f.Kind == Split && f.Symptom == Down:
-		text = "the cluster is split: " + where + " are down, or cut off from " + other
+		text = "the cluster may be split: " + where + " do not answer " + other
 	case f.Kind == Split:
 		text = "the cluster is split: no ping between " + where + " and " + other + " is answered"
 	case f.beyond != nil:
-		text = subject + " is cut off, or " + names(f.beyond) + " are down"
+		text = subject + " gets no answer from " + names(f.beyond)
 	case f.Symptom == Down && inside:
-		text = subject + " is cut off, or all other members are down"
+		text = subject + " gets no answer from any other member"
 	case f.Symptom == Down && len(f.Where) > 1:
-		text = fmt.Sprintf("%d hosts are down or cut off: %s", len(f.Where), where)
+		text = fmt.Sprintf("%d hosts do not answer: %s", len(f.Where), where)
 	case f.Symptom == Down && f.Kind == Host && m.byName[f.Where[0].Member].Crashed:
 		return "member " + where + " is down: its process has ended, not its machine"
 	case f.Symptom == Down:
-		text = subject + " is down or cut off"
+		text = subject + " does not answer"
 	case f.Symptom == Slow:
 		text = fmt.Sprintf("%s is slow: %s, usually %v", subject, human.Duration(f.RTT), f.Usual)
 	default:

@@ -32,13 +32,13 @@ func mapOf(members []Member) *Map {
 
 func TestFailedMembersAreNamedByTheirLargestPlace(t *testing.T) {
 	for want, failed := range map[string][]int{
-		"host m5 is down or cut off":                               {5},
-		"group z1/r2 is down or cut off":                           {4, 5},
-		"group z1 is down or cut off":                              {4, 5, 6, 7},
-		"group z0 is cut off, or z1, z2 are down":                  {4, 5, 6, 7, 8, 9, 10, 11},
-		"this node (m0) is cut off, or all other members are down": {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11},
+		"host m5 does not answer":                             {5},
+		"group z1/r2 does not answer":                         {4, 5},
+		"group z1 does not answer":                            {4, 5, 6, 7},
+		"group z0 gets no answer from z1, z2":                 {4, 5, 6, 7, 8, 9, 10, 11},
+		"this node (m0) gets no answer from any other member": {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11},
 
-		"the cluster is split: z1/r3, z2 are down, or cut off from z0, z1/r2": {6, 7, 8, 9, 10, 11},
+		"the cluster may be split: z1/r3, z2 do not answer z0, z1/r2": {6, 7, 8, 9, 10, 11},
 	} {
 		members := inZones(12)
 		for i := range maxGroups { // members that have left must change nothing

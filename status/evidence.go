@@ -58,9 +58,22 @@ func sayOnce(same []memberlist.Evidence) string {
 				names = append(names, found.From)
 			}
 		}
-		return "suspected by " + human.Names(names) + " as well; then has " + human.Duration(same[len(same)-1].D) + " left"
+		return "suspected by " + human.Names(names) + " as well; then has " + human.Duration(timeLeft(same)) + " left"
 	case took < time.Second:
 		return fmt.Sprintf("%v (%d times)", quoted, len(same))
 	}
 	return fmt.Sprintf("%v (%d times in %s)", quoted, len(same), human.Duration(took))
+}
+
+// timeLeft returns the time from the first confirmation, whose time the line shows, to the end
+// that the last confirmation of the same suspicion has set.
+func timeLeft(confirmations []memberlist.Evidence) time.Duration {
+	first, last := confirmations[0], confirmations[0]
+	for _, found := range confirmations[1:] {
+		if found.N == 1 { // another suspicion has begun
+			break
+		}
+		last = found
+	}
+	return last.At.Add(last.D).Sub(first.At)
 }

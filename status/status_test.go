@@ -69,7 +69,7 @@ func TestRackFailsAndReturns(t *testing.T) {
 		}
 		c.Heal()
 		time.Sleep(3 * time.Minute)
-		want := []string{"trouble: group c is down or cut off", "recovered: no longer found: group c is down or cut off"}
+		want := []string{"trouble: group c does not answer", "recovered: no longer found: group c does not answer"}
 		if got := c.events("trouble", "recovered"); !slices.Equal(got, want) {
 			t.Errorf("%q", got)
 		}

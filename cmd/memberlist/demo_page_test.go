@@ -20,12 +20,12 @@ func TestPageDemoFaultsComeAndGo(t *testing.T) {
 		t.Skip("four minutes of 24 members take half a minute with the race detector")
 	}
 	findings := map[string]string{
-		"rack":    `group b/b2 is down or cut off`,
+		"rack":    `group b/b2 does not answer`,
 		"loss":    `group b/b1 loses \d+% of pings, in both directions`,
 		"one-way": `the link between a/a2 and b/b1 .* packets from a/a2 to b/b1 are lost`,
 		"slow":    `the link between a/a1 and a/a2 is slow`,
-		"host":    `host a2-3 is down or cut off`,
-		"split":   `the cluster is split: a/a2, b/b2 are down, or cut off from a/a1, b/b1`,
+		"host":    `host a2-3 does not answer`,
+		"split":   `the cluster may be split: a/a2, b/b2 do not answer a/a1, b/b1`,
 	}
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{})

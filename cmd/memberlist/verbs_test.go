@@ -233,7 +233,7 @@ func TestKeysNamesTheNextStep(t *testing.T) {
 		c.check("keys", exitOK, "next: use 83eea98a on a1, a2, b1, b2, c1:")
 
 		c.isolate("c1")
-		c.check("keys", exitNo, "change no key yet: no answer from c1")
+		c.check("keys", exitNo, "change no key yet: no answer from c1. Such a member may be")
 		time.Sleep(time.Minute)
 		c.check("keys", exitOK, "first start or forget what has failed, because it would return with its old keys: c1.")
 		c.check("forget c1", exitOK)

@@ -58,7 +58,7 @@ var (
 		"None of this node's seeds is a member, or their source keeps failing, so the cluster may have [split](#members-disagree-or-the-cluster-has-split). Without `seeds.Follow` or `memberlist agent`, the report [can be wrong](limits.md#seeds), and `Forget` clears it.",
 		"Check the addresses of the seeds, and that they run and are reachable.")
 	SeedMissing = define("seed-missing",
-		"A seed of `seeds.Follow` or `memberlist agent -join` has been outside the cluster for [90 s or more](limits.md#seeds). That node is down, or the cluster has [split](#members-disagree-or-the-cluster-has-split).",
+		"A seed of `seeds.Follow` or `memberlist agent -join` has been outside the cluster for [90 s or more](limits.md#seeds). That node does not answer, or the cluster has [split](#members-disagree-or-the-cluster-has-split).",
 		"Fix the cause that the error names, such as different keys or a firewall. If that node is gone for good, take it out of the seeds.")
 	Degraded = define("degraded",
 		"The node's probes keep failing or are late, so it is slower to suspect others.",

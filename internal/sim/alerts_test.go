@@ -41,17 +41,17 @@ func TestMapAlerts(t *testing.T) {
 		steps        steps
 		want         string
 	}{
-		"dead for an hour":         {5, 1, steps{crash(1), anHour}, `\+host n1 is down.*`},
-		"a rack dies host by host": {8, 4, steps{crash(1), crash(5)}, `\+host n1 is down.*\n\+group r1 is down.*`},
-		"lossy, then dead":         {12, 3, steps{lossy(1, 0.3), crash(1)}, `\+host n1 loses.*\n\+host n1 is down or cut off`},
+		"dead for an hour":         {5, 1, steps{crash(1), anHour}, `\+host n1 does not answer.*`},
+		"a rack dies host by host": {8, 4, steps{crash(1), crash(5)}, `\+host n1 does not answer.*\n\+group r1 does not answer.*`},
+		"lossy, then dead":         {12, 3, steps{lossy(1, 0.3), crash(1)}, `\+host n1 loses.*\n\+host n1 does not answer`},
 		"one more of many":         {24, 1, steps{crash(1, 2, 3, 4, 5, 6, 7, 8, 9), crash(10)}, `\+9 hosts.*\n\+10 hosts.*`},
 		"mild loss among few":      {5, 1, steps{lossy(1, 0.1), anHour}, `\+host n1 loses.*`},
 		"slow in a small rack":     {12, 3, steps{slow}, `\+host n1 is slow.*`},
 		"slow in its own rack":     {12, 12, steps{slow, anHour}, `\+host n1 is slow.*`},
 		"no UDP to the collector": {12, 3, steps{func(m *mapped) { m.bothWays([]int{0}, nil, noUDP(m)) }, crash(1)},
-			`\+this node \(n0\) loses 100%.*\n\+host n1 is down.*`},
+			`\+this node \(n0\) loses 100%.*\n\+host n1 does not answer.*`},
 		"a death behind a cut": {12, 3, steps{func(m *mapped) { m.bothWays(m.rack(0), m.rack(1), noUDP(m)) }, crash(1)},
-			`\+the link between r0 and r1.*\n\+host n1 is down.*`},
+			`\+the link between r0 and r1.*\n\+host n1 does not answer.*`},
 		"a watched member": {8, 1, steps{watch, func(m *mapped) { m.oneWay([]int{1}, nil, m.lose(0.8)) }},
 			`\+host n1 loses \d+% of pings; (packets from n1 to the others|the direction is not known).*`},
 	} {

@@ -81,7 +81,7 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 		if sp.look == nil {
 			c.awaitEnd(now, m)
 		}
-		c.note(now, m, swim.Evidence{Kind: swim.EvidenceConfirmed, From: a.from, N: len(sp.confirmers), D: max(0, sp.deadline().Sub(now))})
+		c.note(now, m, swim.Evidence{Kind: swim.EvidenceConfirmed, From: a.from, N: len(sp.confirmers), D: sp.timeLeft(now)})
 		if !sp.declaredDead { // the confirmation would replace the message that m is dead
 			c.queueConfirmation(now, m, a)
 		}

@@ -128,6 +128,15 @@ func (s *suspicion) deadline() time.Time {
 	return swim.MaxTime(s.start.Add(s.timeout()), s.notBefore)
 }
 
+// timeLeft returns how long the accused still has to refute, for its evidence.
+func (s *suspicion) timeLeft(now time.Time) time.Duration {
+	end := s.deadline()
+	if s.look != nil { // confirmations do not move the end of a last look
+		end = s.timer.At()
+	}
+	return max(0, end.Sub(now))
+}
+
 // timeout returns how long the suspicion lasts with the present confirmations.
 func (s *suspicion) timeout() time.Duration {
 	if s.k < 1 {

@@ -66,8 +66,8 @@ suite('the demo', demo, () => {
   visit('a rack fails; finding, cell and why by keyboard; looking back', '', async (page, t) => {
     await mapHas(page, 4);
     await button(page, 'Cut off rack b2').click();
-    await see(page, '.finding:first-child', 'b/b2 is down or cut off');
-    await see(page, '.findings [role=status]', 'b/b2 is down');
+    await see(page, '.finding:first-child', 'b/b2 does not answer');
+    await see(page, '.findings [role=status]', 'b/b2 does not answer');
     await see(page, '.events li', /failed.*b2-6/);
     await see(page, 'header', '6 failed');
     const failed = Date.now();
@@ -101,14 +101,14 @@ suite('the demo', demo, () => {
     await page.waitForFunction((moment) => Date.now() > moment + 1000, moment);
     await button(page, 'Cut off rack b2').click();
     await see(page, 'header', '24 alive');
-    await page.locator('.finding', { hasText: 'b/b2 is down' }).waitFor({ state: 'detached' });
+    await page.locator('.finding', { hasText: 'b/b2 does not answer' }).waitFor({ state: 'detached' });
     await redAt(page, 0.8, 0.05, false);
     const strip = page.getByLabel('Look back');
     for (let steps = 0; !(await strip.getAttribute('aria-valuetext')).endsWith(new Date(moment).toTimeString().slice(0, 8)); steps++) {
       assert.ok(steps < 60, 'the strip does not reach the fault');
       await strip.press('ArrowLeft');
     }
-    await see(page, '.finding', 'b/b2 is down');
+    await see(page, '.finding', 'b/b2 does not answer');
     await see(page, '.members tr', /b2-1.*failed/);
     await redAt(page, 0.8, 0.8, true);
     await accessible(page);
@@ -364,7 +364,7 @@ suite('1,000 members', () => fixture(1000, 20, '5s'), () => {
     await mapHas(page, 20);
     await order('kill?member=m775');
     await see(page, '.members tr', /m775.*failed/);
-    await see(page, '.finding', 'down or cut off');
+    await see(page, '.finding', 'does not answer');
     await page.getByLabel('Grouping').selectOption('member');
     await mapHas(page, 1000);
     await redAt(page, 0.77, 0.32, true);

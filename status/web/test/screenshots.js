@@ -10,7 +10,7 @@ await page.waitForTimeout(90_000); // fills the history
 await shoot('healthy');
 
 await button(page, 'Cut off rack b2').click();
-await see(page, '.finding', 'b/b2 is down');
+await see(page, '.finding', 'b/b2 does not answer');
 await see(page, 'header', '6 failed');
 await button(page, 'Why').click();
 await see(page, '.timeline li');

@@ -32,7 +32,7 @@ func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string)
 	case len(unsaved) > 0:
 		return []string{fmt.Sprintf("change no key yet: a restart would bring old keys back on %s. Make the key file writable there, or write the present keys into it.", human.Names(unsaved))}
 	case len(r.Silent) > 0:
-		return []string{fmt.Sprintf("change no key yet: no answer from %s. Such a member is down, or encrypts with a key that this agent lacks.", human.Names(r.Silent))}
+		return []string{fmt.Sprintf("change no key yet: no answer from %s. Such a member may be down, frozen or cut off, or encrypt with a key that this agent lacks.", human.Names(r.Silent))}
 	case all.Members == 1 && (len(r.Lost) > 0 || a.awaitsJoin()):
 		return []string{`change no key yet: this agent has no other member. If others run, compare with "keys" there, and give this agent their keys.`}
 	case len(r.Keys) == 1 && len(all.Keys) > 1:
