@@ -289,7 +289,7 @@ func TestScalePageQuotesExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, pattern := range map[string]string{
-		"zone":    `(?m)^\t+conf\.Delegate = .*\n\t+conf\.Zone = .*\n`,
+		"zone":    `(?m)^\t+conf\.Meta = .*\n\t+conf\.Zone = .*\n`,
 		"gateway": `(?ms)^func gatewayConfigs\(.*?^}\n`,
 	} {
 		code := regexp.MustCompile(pattern).FindString(string(source))

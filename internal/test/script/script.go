@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -144,6 +145,7 @@ func parseCommand(line string) Command {
 
 // Section checks the part of a document that is generated from the code. It lies between
 // the lines "<!-- name: made by make golden -->" and "<!-- end of name -->".
+// A text without content fails the test, also with -rewrite.
 func Section(t *testing.T, file, name, want string) {
 	t.Helper()
 	SectionLike(t, file, name, want, func(text string) string { return text })
@@ -153,6 +155,9 @@ func Section(t *testing.T, file, name, want string) {
 // after essence has removed what differs.
 func SectionLike(t *testing.T, file, name, want string, essence func(text string) string) {
 	t.Helper()
+	if isEmpty(want) {
+		t.Fatalf("%s: the text generated for the section %s is empty:\n%s", file, name, want)
+	}
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -171,4 +176,17 @@ func SectionLike(t *testing.T, file, name, want string, essence func(text string
 	} else if err := os.WriteFile(file, []byte(before+begin+want+end+after), 0o644); err != nil {
 		t.Fatal(err)
 	}
+}
+
+var (
+	codeFence = regexp.MustCompile("(?m)^```.*$")
+	tableHead = regexp.MustCompile(`(?m)^\|.*\n\|[-:| ]+$`)
+)
+
+// isEmpty reports whether Markdown has nothing but code fences and heads of tables, which a
+// generator writes even if it has found nothing.
+func isEmpty(text string) bool {
+	text = codeFence.ReplaceAllString(text, "")
+	text = tableHead.ReplaceAllString(text, "")
+	return strings.TrimSpace(text) == ""
 }
