@@ -444,8 +444,9 @@ type ConfigAdditions struct {
 
 	// Wires is the number of members to which this node keeps an idle TCP connection for crash detection;
 	// about as many keep one to this node. When a process dies, its host closes these connections and
-	// refuses new ones. So all members know of the crash within 0.2 s with the LAN defaults, instead of 5
-	// to 10 s. A host that loses power or its network closes nothing, and is detected after the suspicion
+	// refuses new ones. So in a cluster of up to 32, all members know of the crash within 0.2 s with
+	// the LAN defaults, instead of 5 to 10 s. A large cluster that lacks CPU time can take seconds.
+	// A host that loses power or its network closes nothing, and is detected after the suspicion
 	// timeout. So is a member in a service mesh or on Windows: see Status.NoQuickDetection.
 	//
 	// Zero means 2 with the NetTransport, and none with any other Transport. Set it for another

@@ -82,8 +82,8 @@ type Status struct {
 
 	// NoQuickDetection is why the members would need the whole suspicion timeout to notice that this process
 	// has died: a proxy, Windows, or too few open crash-detection connections (see Config.Wires). It is
-	// empty if these connections would tell them. That takes 0.2 s, or about 2 s if a proxy or a firewall
-	// keeps its closed port from refusing connections.
+	// empty if these connections would tell them. That takes 0.2 s among up to 32 members, or
+	// about 2 s if a proxy or a firewall keeps its closed port from refusing connections.
 	NoQuickDetection string
 
 	// Protection says what is in force, such as "encryption on, with replay protection; identities off".

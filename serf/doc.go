@@ -1,6 +1,6 @@
 // Package serf adds to membership what most programs need next: tags that describe each member,
-// events that reach every member once, queries that every member answers, and a file with which a
-// node finds its cluster after a restart.
+// events that reach every healthy member once, queries that the members answer, and a file with
+// which a node finds its cluster after a restart.
 //
 //	conf := serf.DefaultConfig()
 //	conf.NodeName = "web-1" // unique in the cluster

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/test/script"
@@ -31,16 +32,21 @@ func TestReadmeFigures(t *testing.T) {
 	}
 	table := "| | this library | `hashicorp/memberlist` v0.7.0 | cluster |\n|---|--:|--:|---|\n"
 	for _, r := range []struct{ inReadme, row, cluster string }{
-		{"all of 8 members detect a killed process", "1 of 8 processes killed: all know", "real"},
-		{"requests to a sharded cache fail after a host falls silent", "a host falls silent: requests fail for", "real"},
-		{"all of 128 members detect a host that loses power", "a host loses power: all of 128 members know", "simulated"},
-		{"false positives while 16 of 128 members are overloaded for two minutes", "16 of 128 overloaded: false positives", "simulated"},
-		{"recovery after a network partition of ten minutes", "16 of 32 partitioned for 600 s: reconverged", "simulated"},
+		{"time until all detect a killed process", "1 of 8 processes killed: all know", "8 processes"},
+		{"how long requests to a sharded cache keep failing after a host falls silent", "a host falls silent: requests fail for", "8 processes"},
+		{"time until all detect a host that loses power", "a host loses power: all of 128 members know", "128 simulated members"},
+		{"reports that a healthy member has failed, while 16 others are overloaded for two minutes", "16 of 128 overloaded: false positives", "128 simulated members"},
+		{"time to recover after a network partition of ten minutes", "16 of 32 partitioned for 600 s: reconverged", "32 simulated members"},
 	} {
 		ours, theirs := medians(r.row)
 		table += fmt.Sprintf("| %s | %s | %s | %s |\n", r.inReadme, ours, theirs, r.cluster)
 	}
-	table += fmt.Sprintf("| CPU time of an idle member in a second | %s | %s | real |\n", idle("this library"), idle("v0.7.0"))
+	for _, r := range []struct{ inReadme, ours, theirs string }{
+		{"CPU time of an idle member in a second, without a `Delegate`", "this library", "v0.7.0"},
+		{"the same with a `Delegate`", "with a `Delegate`", "v0.7.0 with a `Delegate`"},
+	} {
+		table += fmt.Sprintf("| %s | %s | %s | 5 processes |\n", r.inReadme, idle(r.ours), idle(r.theirs))
+	}
 	script.Section(t, "README.md", "figures", table)
 
 	seconds := func(cell string) float64 {
@@ -50,9 +56,15 @@ func TestReadmeFigures(t *testing.T) {
 		}
 		return v
 	}
-	for _, row := range []string{"1 of 8 processes killed: all know", "a process is killed: all of 128 members know"} {
+	for _, row := range []string{"1 of 8 processes killed: all know", "6 of 32 processes killed: all know", "a process is killed: all of 128 members know"} {
 		if ours, theirs := medians(row); seconds(ours) > 0.2 || seconds(theirs) < 5 {
 			t.Errorf("%s: %s and %s; the README and the demo say within 0.2 s, and 5 s or more", row, ours, theirs)
 		}
+	}
+
+	among300, among1000 := medians("one is killed: all know")
+	large := fmt.Sprintf("%s among 300 processes and %s among 1,000", among300, among1000)
+	if !strings.Contains(docs(t)["README.md"], large) {
+		t.Errorf("the README does not say %q", large)
 	}
 }
