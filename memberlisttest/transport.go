@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/resolve"
 )
 
 // Transport connects a node to a [Network]. It implements memberlist.NodeAwareTransport,
@@ -58,7 +59,7 @@ func (t *Transport) AddrPort() netip.AddrPort { return t.addr }
 // empty, port is ignored.
 func (t *Transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	if ip != "" {
-		asked, err := netip.ParseAddr(ip)
+		asked, err := resolve.ParseIP(ip)
 		if err != nil {
 			return nil, 0, &net.ParseError{Type: "IP address", Text: ip}
 		}
