@@ -144,8 +144,7 @@ func (c *Config) willHaveKeys() bool {
 func (v *validator) logs() {
 	c := v.c
 	const choose = "; please choose a single log configuration setting"
-	_, isFallback := c.LogOutput.(logs.Fallback)
-	hasOutput := c.LogOutput != nil && !isFallback
+	hasOutput := logs.IsChosen(c.LogOutput)
 	if hasOutput && c.Logger != nil {
 		v.complainVerbatim("Logger", nil, "cannot specify both LogOutput and Logger"+choose)
 	}

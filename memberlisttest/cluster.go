@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,7 +19,7 @@ const leaveTimeout = 5 * time.Second
 // M is what runs on each: a *memberlist.Memberlist from [NewCluster], or your type from [NewClusterOf].
 //
 // The methods fail the test instead of returning an error, so call them from its goroutine.
-// Only Member and Members may be called from any goroutine.
+// Any goroutine may call Members, and Member for one that has started.
 type Cluster[M any] struct {
 	// Network has the faults, such as partitions and packet loss. It begins without any.
 	Network *Network
@@ -49,7 +50,7 @@ type process[M any] struct {
 // For other names, pass the size 0 and call [Cluster.Add].
 //
 // Each start of a member gets a new memberlist.DefaultLANConfig, with Name and Transport set, with the fast crash
-// detection of real sockets, and with a log that goes to the test unless you choose another.
+// detection of real sockets, and with a log without DEBUG lines that goes to the test unless you choose another.
 // configure, which may be nil, can change all but Name and Transport.
 //
 // Inside synctest.Test the cluster runs in virtual time; pass the inner t. Otherwise it runs in real time.
@@ -67,7 +68,8 @@ func NewCluster(t testing.TB, size int, configure func(*memberlist.Config)) *Clu
 // NewClusterOf is [NewCluster] for a type that creates its own Memberlist, such as your service,
 // a *broadcast.Bus or a *serf.Serf. create starts one from the given Config, and need not join.
 //
-// If M has the method Shutdown() error, or else Close() error, the cluster calls it once when the member has ended.
+// If M has a method Shutdown or Close without parameters, the cluster calls one of them once, to end the
+// member's goroutines: at Kill, at Stop, or at the end of the test. The method may return an error.
 // If M has the method Leave() error, [Cluster.Stop] calls it in place of the Memberlist's.
 func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(*memberlist.Config) (M, error)) *Cluster[M] {
 	t.Helper()
@@ -87,7 +89,9 @@ func startCluster[M any](t testing.TB, size int, create func(*memberlist.Config)
 	for i := range size {
 		c.Add(fmt.Sprint("n", i+1))
 	}
-	c.Wait()
+	if size > 0 {
+		c.Wait()
+	}
 	return c
 }
 
@@ -107,12 +111,13 @@ func (c *Cluster[M]) Members() []M {
 	return members
 }
 
-// Add starts a member with a new name, and lets it join a running one. If the join fails, as it can
-// during a fault, the member keeps trying. Like Kill, Stop and Restart, Add does not wait for the others to notice.
+// Add starts a member with a new name, and lets it join a running one. During a fault the join can
+// take until its timeouts, and the member then keeps trying.
+// Like Kill, Stop and Restart, Add does not wait for the others to notice.
 func (c *Cluster[M]) Add(name string) M {
 	c.t.Helper()
 	switch {
-	case name == "" || name == Any:
+	case name == "", name == Any, strings.Contains(name, "/"): // a slash would end the name in a seed
 		c.t.Fatalf("memberlisttest: a member cannot have the name %q", name)
 	case slices.Contains(namesOf(c.all()), name):
 		c.t.Fatalf("memberlisttest: there is a member %q already; Restart starts it again", name)
@@ -121,6 +126,7 @@ func (c *Cluster[M]) Add(name string) M {
 }
 
 // Kill ends a member as kill -9 does: its connections close, and it sends nothing more.
+// Only then is its own Shutdown or Close called, so files that these write are still written.
 // For a host that loses power, cut it off with [Network.Partition] first.
 func (c *Cluster[M]) Kill(name string) {
 	c.t.Helper()
@@ -174,15 +180,23 @@ func (c *Cluster[M]) start(name string) M {
 	return member
 }
 
-// join uses the first of the others that p can reach, or else the first of all.
+// join gives p one seed that it can reach, and all that it cannot. So p finds the other side after a partition, whoever runs then.
 func (c *Cluster[M]) join(p *process[M], others []*process[M], byName bool) {
-	reachable := slices.IndexFunc(others, func(o *process[M]) bool { return c.Network.canDial(p.name, o.name) })
-	seed := others[max(0, reachable)]
-	address := seed.transport.Addr()
-	if byName {
-		address = seed.name + "/" + address
+	var seeds []string
+	hasReachable := false
+	for _, other := range others {
+		reachable := c.Network.canDial(p.name, other.name)
+		if reachable && hasReachable {
+			continue
+		}
+		hasReachable = hasReachable || reachable
+		seed := other.transport.Addr()
+		if byName {
+			seed = other.name + "/" + seed
+		}
+		seeds = append(seeds, seed)
 	}
-	_, err := p.list.Join([]string{address})
+	_, err := p.list.Join(seeds)
 	c.logError(p, "join", err)
 }
 
@@ -204,6 +218,10 @@ func (c *Cluster[M]) release(p *process[M]) {
 		c.logError(p, "shut down", member.Shutdown())
 	case io.Closer:
 		c.logError(p, "close", member.Close())
+	case interface{ Shutdown() }:
+		member.Shutdown()
+	case interface{ Close() }:
+		member.Close()
 	}
 	p.list.Shutdown()
 	p.transport.Shutdown() // a wrapper of the transport may not have passed that on

@@ -1,6 +1,7 @@
 package memberlisttest
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"sync"
@@ -17,6 +18,9 @@ type testLog struct {
 // of returns the LogOutput of a member.
 func (l *testLog) of(name string) io.Writer {
 	return logs.Fallback(func(line []byte) {
+		if bytes.Contains(line, []byte(" [DEBUG] ")) {
+			return
+		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		fmt.Fprintf(l.to, "%s %s", name, line)

@@ -27,7 +27,7 @@ const (
 )
 
 // Wait waits until the lists agree: each running member lists exactly those running members that it can reach, with their
-// present metadata, and suspects none. So during a partition, each side must list only itself.
+// present metadata, and suspects none. So during a partition, each side must list only its own members.
 // The others must have removed a paused member, whose own list does not count.
 //
 // With names, Wait waits until these members list exactly each other, and ignores the lists of the rest.
@@ -41,6 +41,9 @@ func (c *Cluster[M]) Wait(names ...string) {
 		if !c.named(name).transport.isOpen() {
 			c.t.Fatalf("memberlisttest: cannot wait for %s, which has ended", name)
 		}
+	}
+	if unknown := c.Network.unknownInPartition(); len(unknown) > 0 { // no failure, because they may be added later
+		c.t.Logf("memberlisttest: the partition names %q, but the members are %q", unknown, namesOf(c.all()))
 	}
 	interval := c.probeInterval()
 	timeout := cmp.Or(c.Timeout, baseTimeout+time.Duration(probesPerMember*len(c.all()))*interval)

@@ -56,7 +56,7 @@ func TestKeysMove(t *testing.T) {
 		c.Wait()
 
 		c.Network.Partition([]string{"n1", "n2"}, []string{"n3", "n4", "n5"})
-		c.Wait() // until each side lists only itself
+		c.Wait() // until each side lists only its own members
 		if ownerAt("n1") == ownerAt("n5") {
 			t.Error("one side cannot reach its owner")
 		}

@@ -74,7 +74,7 @@ func TestClusterStartsAndEndsMembers(t *testing.T) {
 
 func TestClusterWaitsThroughFaults(t *testing.T) {
 	type cluster = memberlisttest.Cluster[*service]
-	for _, size := range testkit.Sample(t, []int{3, 8, 33}, []int{3, 8}) {
+	for _, size := range testkit.Sample(t, []int{3, 8, 33}, []int{5}) {
 		for name, tt := range map[string]struct {
 			fault func(*cluster)
 			lost  int // by n1
@@ -90,6 +90,13 @@ func TestClusterWaitsThroughFaults(t *testing.T) {
 				c.Network.Partition([]string{"new"})
 				c.Add("new")
 			}, 0},
+			"all restart during a partition": {func(c *cluster) {
+				c.Network.Partition([]string{"n2", "n3"})
+				for i := range size {
+					c.Wait()
+					c.Restart(fmt.Sprint("n", i+1))
+				}
+			}, 2},
 		} {
 			t.Run(fmt.Sprint(size, " ", name), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
@@ -110,6 +117,41 @@ func TestClusterWaitsThroughFaults(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestClusterMemberThatWasCutOffNeedsNoParticularSeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := memberlisttest.NewCluster(t, 2, nil)
+		c.Network.Partition([]string{"new"})
+		c.Add("new")
+		c.Kill("n1")
+		c.Network.Heal()
+		c.Wait("n2", "new")
+	})
+}
+
+// closingService has a Close without a result.
+type closingService struct {
+	*service
+	closed *int
+}
+
+func (s closingService) Close() { *s.closed++ }
+
+func TestClusterClosesEachServiceOnce(t *testing.T) {
+	closed := 0
+	synctest.Test(t, func(t *testing.T) {
+		c := memberlisttest.NewClusterOf(t, 3, func(conf *memberlist.Config) (closingService, error) {
+			s, err := newService(conf)
+			return closingService{s, &closed}, err
+		})
+		c.Kill("n1")
+		c.Restart("n1")
+		c.Stop("n2")
+	})
+	if closed != 4 {
+		t.Errorf("%d calls of Close for 4 starts", closed)
 	}
 }
 
@@ -155,10 +197,13 @@ func TestClusterOfSerfs(t *testing.T) {
 type failingTest struct {
 	testing.TB
 	output  strings.Builder
+	logged  string
 	failure string
 }
 
 func (f *failingTest) Output() io.Writer { return &f.output }
+
+func (f *failingTest) Logf(format string, args ...any) { f.logged += fmt.Sprintf(format, args...) }
 
 func (f *failingTest) Fatalf(format string, args ...any) {
 	f.failure = fmt.Sprintf(format, args...)
@@ -210,21 +255,34 @@ func TestClusterSaysWhyItFails(t *testing.T) {
 
 func TestClusterLogsToTheTestUnlessTheProgramChooses(t *testing.T) {
 	f := record(t, func(t testing.TB) {
-		memberlisttest.NewCluster(t, 3, func(conf *memberlist.Config) {
+		c := memberlisttest.NewCluster(t, 4, func(conf *memberlist.Config) {
 			switch conf.Name {
 			case "n1":
 				conf.Slog = slog.New(slog.DiscardHandler)
-			case "n2":
+			case "n2", "n4":
 				conf.Logger = log.New(io.Discard, "", 0)
 			}
 		})
+		c.Kill("n4")
+		c.Wait()
 	})
 	if f.failure != "" || f.output.Len() == 0 {
 		t.Fatalf("%d bytes of log, and the failure %q", f.output.Len(), f.failure)
 	}
 	for line := range strings.Lines(f.output.String()) {
-		if !strings.HasPrefix(line, "n3 ") {
+		if !strings.HasPrefix(line, "n3 ") || strings.Contains(line, "DEBUG") {
 			t.Error(line)
 		}
+	}
+}
+
+func TestClusterPointsOutAnUnknownNameInAPartition(t *testing.T) {
+	f := record(t, func(t testing.TB) {
+		c := memberlisttest.NewCluster(t, 2, nil)
+		c.Network.Partition([]string{"node1"})
+		c.Wait()
+	})
+	if !strings.Contains(f.logged, `names ["node1"], but the members are ["n1" "n2"]`) {
+		t.Errorf("the log is %q", f.logged)
 	}
 }
