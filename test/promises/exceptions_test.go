@@ -25,7 +25,11 @@ var (
 )
 
 // newUpgradeNotes returns the lines under "Before you upgrade" that the released changelog lacks.
+// It leaves out the sections of that release and of earlier ones, which may have been reworded.
 func newUpgradeNotes(released, now string) string {
+	sections := strings.Split("\n"+now, "\n## ")
+	old := strings.Count("\n"+released, "\n## ")
+	now = strings.Join(sections[:max(0, len(sections)-old)], "\n## ")
 	var words []string
 	for _, section := range upgradeNotes.FindAllStringSubmatch(now, -1) {
 		for line := range strings.Lines(section[1]) {
@@ -65,12 +69,13 @@ func parseExceptions(text, notes string) (all []exception, err error) {
 
 func TestExceptionsAreWellFormed(t *testing.T) {
 	const released = "## 1\n### Before you upgrade\n- Old rule.\n"
-	notes := newUpgradeNotes(released, "## 2\n### Before you upgrade\n\n- New rule.\n\n### Added\n- A flag.\n"+released)
+	notes := newUpgradeNotes(released, "## 2\n### Before you upgrade\n\n- New rule.\n\n### Added\n- A flag.\n"+released+"- Reworded rule.\n")
 	for text, want := range map[string]string{
 		"# comment\n\ntest . TestA/b#01  corrected: why":    "<nil>",
 		"test ring TestA upgrade: New rule":                 "<nil>",
 		"test ring TestA upgrade: Old rule":                 "no new line",
 		"test ring TestA upgrade: A flag":                   "no new line",
+		"test ring TestA upgrade: Reworded rule":            "no new line",
 		"test ring TestA flaky: why":                        "malformed",
 		"test ring TestA internals: ":                       "malformed",
 		"test TestA internals: why":                         "malformed",
