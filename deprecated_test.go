@@ -16,27 +16,18 @@ import (
 
 // startJoined starts a member for each name, and joins it to the first. events is the delegate of the first.
 func startJoined(t *testing.T, events memberlist.EventDelegate, names ...string) (network *memberlisttest.Network, lists []*memberlist.Memberlist) {
-	network = memberlisttest.New(memberlisttest.Options{})
-	t.Cleanup(func() { network.Close() })
-	for i, name := range names {
-		c := memberlist.DefaultLANConfig()
-		c.Name, c.Transport, c.LogOutput = name, network.Transport(name), io.Discard
+	cluster := memberlisttest.NewCluster(t, 0, func(c *memberlist.Config) {
+		c.Wires, c.LogOutput = 0, io.Discard
 		c.AwarenessMaxMultiplier = 1 // failed probes do not slow the next ones
-		if i == 0 {
+		if c.Name == names[0] {
 			c.Events = events
 		}
-		list, err := memberlist.Create(c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { list.Shutdown() })
-		lists = append(lists, list)
-		if _, err := list.Join([]string{lists[0].LocalNode().Address()}); err != nil {
-			t.Fatal(err)
-		}
+	})
+	for _, name := range names {
+		cluster.Add(name)
 		synctest.Wait() // the seed merges after it has answered, so the next join could overtake this one
 	}
-	return network, lists
+	return cluster.Network, cluster.Members()
 }
 
 func TestDoubtfulReportsANodeWhoseProbesAllFail(t *testing.T) {

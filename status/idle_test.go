@@ -16,23 +16,13 @@ import (
 // slowPair is the members a and b, which probe once in ten minutes and do nothing else. a has the Server.
 func slowPair(t *testing.T, f func(t *testing.T, c *racks, a, b *memberlist.Memberlist)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &racks{t: t, Network: memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond}})}
-		t.Cleanup(c.Close)
-		start := func(name string) *memberlist.Memberlist {
-			conf := memberlist.DefaultLANConfig()
-			conf.Name, conf.Transport, conf.LogOutput = name, c.Transport(name), io.Discard
+		cluster := memberlisttest.NewCluster(t, 0, func(conf *memberlist.Config) {
+			conf.Wires, conf.LogOutput = 0, io.Discard
 			conf.ProbeInterval, conf.ProbeHistory, conf.PushPullInterval, conf.HealInterval = 10*time.Minute, time.Hour, 0, -1
-			list, err := memberlist.Create(conf)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { list.Shutdown() })
-			return list
-		}
-		a, b := start("a"), start("b")
-		if _, err := b.Join([]string{a.LocalNode().Address()}); err != nil {
-			t.Fatal(err)
-		}
+		})
+		c := &racks{t: t, Network: cluster.Network}
+		c.SetFaults(memberlisttest.Faults{Latency: time.Millisecond})
+		a, b := cluster.Add("a"), cluster.Add("b")
 		c.server = status.New(a, status.Options{SlowLinks: true})
 		defer c.server.Close()
 		f(t, c, a, b)

@@ -45,6 +45,7 @@ func TestNoRequestFailsInARollingRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *memberlisttest.Cluster[*replica]
 		c = memberlisttest.NewClusterOf(t, 0, func(conf *memberlist.Config) (*replica, error) {
+			conf.Label = "shop"
 			return start(t.Context(), conf, "10.0.0.1", listener{c.Network.Transport(conf.Name + "-http"), make(chan struct{})})
 		})
 		c.Network.SetFaults(memberlisttest.Faults{Latency: time.Millisecond})
@@ -104,6 +105,7 @@ func TestPartitionGivesAKeyTwoOwners(t *testing.T) {
 	})
 }
 
+// These replicas must find each other through their seeds, so no Cluster joins them.
 func TestReplicaIsReadyWhenItHasJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{})

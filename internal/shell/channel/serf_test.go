@@ -6,27 +6,23 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf"
 )
 
 func TestBesideSerf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network, events := memberlisttest.New(memberlisttest.Options{}), make(chan serf.Event, 100)
-		t.Cleanup(network.Close)
-		start := func(name string) *node {
+		events := make(chan serf.Event, 100)
+		cluster := memberlisttest.NewClusterOf(t, 0, func(list *memberlist.Config) (*serf.Serf, error) {
+			list.Wires = 0
 			c := serf.DefaultConfig()
-			c.NodeName, c.EventCh, c.LogOutput = name, events, io.Discard
-			c.MemberlistConfig.Transport, c.MemberlistConfig.LogOutput = network.Transport(name), io.Discard
-			s, err := serf.Create(c)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { s.Shutdown() })
-			return &node{Memberlist: s.Memberlist(), t: t}
-		}
+			c.NodeName, c.EventCh, c.LogOutput, c.MemberlistConfig = list.Name, events, io.Discard, list
+			return serf.Create(c)
+		})
+		start := func(name string) *node { return &node{Memberlist: cluster.Add(name).Memberlist(), t: t} }
 		a := start("a").open()
-		b := start("b").join(a)
+		b := start("b")
 		time.Sleep(time.Second)
 		before := len(events)
 		b.open()

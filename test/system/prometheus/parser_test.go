@@ -60,28 +60,21 @@ func scrape(t *testing.T, h http.Handler) series {
 
 // cluster starts members with a round trip of 2 ms, and returns the Server of the first. In a large cluster the others only answer.
 func cluster(t *testing.T, names []string, o status.Options) (*status.Server, []*memberlist.Memberlist, *memberlisttest.Network) {
-	network := memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond}})
-	t.Cleanup(network.Close)
-	var lists []*memberlist.Memberlist
-	for i, name := range names {
-		c := memberlist.DefaultLANConfig()
-		c.Name, c.Transport, c.LogOutput = name, network.Transport(name), io.Discard
-		if i > 0 && len(names) > 100 {
-			c.ProbeInterval, c.GossipInterval, c.PushPullInterval = 0, 0, 0
+	c := memberlisttest.NewCluster(t, 0, func(conf *memberlist.Config) {
+		conf.Wires, conf.LogOutput = 0, io.Discard
+		if conf.Name != names[0] && len(names) > 100 {
+			conf.ProbeInterval, conf.GossipInterval, conf.PushPullInterval = 0, 0, 0
 		}
-		list, err := memberlist.Create(c)
-		must(t, err)
-		t.Cleanup(func() { list.Shutdown() })
-		lists = append(lists, list)
-		if i > 0 {
-			_, err = list.Join([]string{"10.0.0.1:7946"})
-			must(t, err)
-		}
+	})
+	c.Network.SetFaults(memberlisttest.Faults{Latency: time.Millisecond})
+	for _, name := range names {
+		c.Add(name)
 	}
+	lists := c.Members()
 	s := status.New(lists[0], o)
 	t.Cleanup(s.Close)
 	time.Sleep(time.Minute)
-	return s, lists, network
+	return s, lists, c.Network
 }
 
 func TestSeriesDoNotGrowWithTheCluster(t *testing.T) {
