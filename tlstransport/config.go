@@ -73,7 +73,7 @@ type Config struct {
 	Verify func(node string, peer tls.ConnectionState) error
 
 	// Dial opens a TCP connection, for example through a proxy. Nil dials from the IP address of
-	// Listener, wherever that reaches the other end.
+	// Listener, wherever that reaches the other end. Package seeds takes any error to mean that no node runs there.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	// Old is the other transport while a cluster moves to this one or back. Its packets and streams
