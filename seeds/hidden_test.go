@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
@@ -100,6 +101,7 @@ func TestReadyFailsWhileTheNodeIsHiddenForLoss(t *testing.T) {
 }
 
 func TestLossOnAllLinksLeavesAMemberReady(t *testing.T) {
+	testkit.Long(t)
 	isReady := func(list *memberlist.Memberlist) bool { return Ready(list) == nil }
 	for _, size := range []int{2, 3, 5} {
 		inWorld(t, func(w *world) {
