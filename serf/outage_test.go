@@ -121,3 +121,35 @@ func TestSuspicionRepeatsNoEventForARestartedMember(t *testing.T) {
 		})
 	}
 }
+
+// The restarted member is still listed, and is the only partner for the survivor's repairs.
+func TestRepairGivesNoOldEventToAMemberThatHasNotJoined(t *testing.T) {
+	for range 5 {
+		run(t, func(c cluster) {
+			requests := &pushPullLog{counts: map[targetAndSecond]int{}}
+			survivor := c.start("survivor", func(conf *Config) { conf.MemberlistConfig.LogOutput = requests })
+			others := c.form(3)
+			c.join(others[0], survivor) // the survivor has no seed, which it would join again by itself
+			c.must(survivor.UserEvent("old", nil, false))
+			pass(2 * time.Minute)
+
+			// A regular push/pull carries old events too, as in hashicorp/serf. So begin just after one.
+			requests.takeMost(nil)
+			for requests.takeMost(others) == 0 {
+				pass(time.Second)
+			}
+			for _, n := range others {
+				n.Shutdown()
+			}
+			restarted := c.start(others[0].name)
+			pass(20 * time.Second)
+			c.equal("a repair was tried", requests.takeMost(others[:1]) > 0, true)
+
+			_, err := restarted.Join(survivor.address(), true)
+			c.must(err)
+			c.must(survivor.UserEvent("new", nil, false))
+			pass(time.Minute)
+			c.equal("events", restarted.told("user "), []string{"user new"})
+		})
+	}
+}

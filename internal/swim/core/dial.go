@@ -42,7 +42,7 @@ func (c *Core) Dialed(now time.Time, id swim.DialID, ok bool) {
 	case swim.DialPing:
 		c.streamPinged(now, d.asker, ok)
 	case swim.DialPushPull:
-		if d.peek || d.asker == (repair{}) {
+		if d.peek {
 			return // not part of a round, because rounds must not wait for a non-member: see updateFromNonMember
 		}
 		if s, withSuspect := d.asker.(suspectSync); withSuspect {

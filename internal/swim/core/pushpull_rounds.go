@@ -124,17 +124,15 @@ func (c *Core) ShareState(now time.Time, names []string) {
 	}
 }
 
-// repairBroadcasts begins the push/pull that reconcile.Reconciler.RepairIsDue asks for. It belongs to no round, because
-// its partner may be cut off too.
+// repairBroadcasts begins the push/pull that reconcile.Reconciler.RepairIsDue asks for. It belongs
+// to no round, because its partner may be cut off too. The partner's table is read first: a process
+// that has restarted there must get no user state before its Join says what to do with old events.
 func (c *Core) repairBroadcasts(now time.Time) {
 	due := c.reconcile.RepairIsDue(now)
 	if !due || c.leaving || c.health.Overloaded() {
 		return
 	}
 	for _, m := range c.pushPullTargets(now, 1) {
-		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint(), Compare: c.reconcile.Compares(), User: true}, repair{})
+		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint(), Peek: true, Compare: c.reconcile.Compares(), User: true}, nil)
 	}
 }
-
-// repair is the asker of that push/pull.
-type repair struct{}
