@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"sync/atomic"
 	"testing"
@@ -41,14 +40,14 @@ type service struct {
 	bus      *broadcast.Bus
 	group    *view.Group
 	server   *http.Server
-	listener testkit.Pipes
+	listener *testkit.Pipes
 	leads    atomic.Bool
 	received atomic.Int64
 	jobEnded atomic.Value // the cause
 }
 
 func startService(t *testing.T, network *memberlisttest.Network, name string) *service {
-	s, conf := &service{listener: make(testkit.Pipes)}, memberlist.DefaultLANConfig()
+	s, conf := &service{listener: testkit.NewPipes()}, memberlist.DefaultLANConfig()
 	conf.Name, conf.Transport, conf.LogOutput, conf.Meta = name, network.Transport(name), io.Discard, []byte("http")
 	var err error
 	s.bus, err = broadcast.Create(conf, broadcast.Options{
@@ -88,11 +87,7 @@ func startService(t *testing.T, network *memberlisttest.Network, name string) *s
 
 // request returns the status of one request, or 0.
 func (s *service) request() int {
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
-		near, far := net.Pipe()
-		s.listener <- far
-		return near, nil
-	}}}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: s.listener.Dial}}
 	answer, err := client.Get("http://service/")
 	if err != nil {
 		return 0

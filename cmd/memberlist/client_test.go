@@ -13,7 +13,7 @@ import (
 
 func TestWatchNoticesThatItsAgentHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, l := newCluster(t, 0), make(testkit.Pipes)
+		c, l := newCluster(t, 0), testkit.NewPipes()
 		c.listeners["hung"] = l
 		server := &http.Server{Handler: httpapi.Stream(func(r *http.Request, out *httpapi.Sender) error {
 			out.Send(0, status.Watched{Up: true})

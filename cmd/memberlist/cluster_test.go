@@ -30,12 +30,12 @@ var testKeys = []string{strings.Repeat("0a", 32), strings.Repeat("0b", 32)}
 type cluster struct {
 	*memberlisttest.Network
 	t          *testing.T
-	listeners  map[string]testkit.Pipes
+	listeners  map[string]*testkit.Pipes
 	transcript strings.Builder
 }
 
 func newCluster(t *testing.T, latency time.Duration) *cluster {
-	c := &cluster{t: t, listeners: map[string]testkit.Pipes{}}
+	c := &cluster{t: t, listeners: map[string]*testkit.Pipes{}}
 	c.Network = memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: latency}})
 	t.Cleanup(c.Close)
 	return c
@@ -79,7 +79,7 @@ func (c *cluster) startWithoutKeys(name string, flags ...string) {
 	}
 	o.Config.Transport = c.Transport(name)
 	o.Config.RetransmitMult *= 3 // so that no member misses a query by chance
-	stop, listener := make(chan os.Signal, 1), make(testkit.Pipes)
+	stop, listener := make(chan os.Signal, 1), testkit.NewPipes()
 	a, err := agent.Start(o, agent.Process{Out: io.Discard, Err: io.Discard, Stop: stop})
 	if err != nil {
 		c.t.Fatal(err)
@@ -91,7 +91,6 @@ func (c *cluster) startWithoutKeys(name string, flags ...string) {
 	running.Go(func() { a.Wait() })
 	context.AfterFunc(c.t.Context(), func() { stop <- os.Interrupt })
 	c.t.Cleanup(func() {
-		synctest.Wait() // net/http may still be dialing for a request that has ended
 		server.Close()
 		running.Wait()
 	})
@@ -102,12 +101,12 @@ func (c *cluster) exec(line string) (output string, status int) {
 	line, file, _ := strings.Cut(line, " < ")
 	in, _ := os.ReadFile(file)
 	var out strings.Builder
-	transport := &http.Transport{DialContext: func(_ context.Context, _, host string) (net.Conn, error) {
-		near, far := net.Pipe()
+	transport := &http.Transport{DialContext: func(ctx context.Context, network, host string) (net.Conn, error) {
 		if l := c.listeners[strings.TrimSuffix(host, ":80")]; l != nil {
-			l <- far
+			return l.Dial(ctx, network, host)
 		}
-		return near, nil
+		silent, _ := net.Pipe()
+		return silent, nil
 	}}
 	status = run(strings.Fields(line), streams{in: bytes.NewReader(in), out: &out, err: &out, transport: transport})
 	return out.String(), status

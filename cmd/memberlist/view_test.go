@@ -37,7 +37,7 @@ func (g *fakeGroup) Found(context.Context) error {
 func withGroup(t *testing.T, test func(t *testing.T, c *cluster, g *fakeGroup)) {
 	t.Setenv("MEMBERLIST_AGENT", "http://shop/memberlist/#token=secret")
 	synctest.Test(t, func(t *testing.T) {
-		c, l, conf := newCluster(t, 0), make(testkit.Pipes), memberlist.DefaultLANConfig()
+		c, l, conf := newCluster(t, 0), testkit.NewPipes(), memberlist.DefaultLANConfig()
 		c.listeners["shop"], conf.Name, conf.Transport, conf.LogOutput = l, "web-1", c.Transport("web-1"), io.Discard
 		list, err := memberlist.Create(conf)
 		if err != nil {

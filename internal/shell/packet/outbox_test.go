@@ -140,9 +140,9 @@ func TestPacketsToOneDestinationKeepTheirOrder(t *testing.T) {
 			}
 		}
 		s.Flush(context.Background())
-		close(written)
 		next := map[string]byte{}
-		for p := range written {
+		for range len(written) {
+			p := <-written
 			if p.buf[0] != next[p.addr] {
 				t.Fatalf("packet %d to %s comes after %d", p.buf[0], p.addr, next[p.addr])
 			}

@@ -21,9 +21,9 @@ import (
 )
 
 // frame returns the frame with which the node begins a join.
-func (w *Wiretap) frame(t *testing.T) (sent []byte) {
+func (w *Wiretap) frame(t *testing.T) []byte {
 	t.Helper()
-	done := make(chan []byte)
+	done := make(chan []byte, 1)
 	w.Tap.Dialed = func(memberlist.Address, time.Duration) (net.Conn, error) {
 		near, far := net.Pipe()
 		go func() {
@@ -34,12 +34,10 @@ func (w *Wiretap) frame(t *testing.T) (sent []byte) {
 		}()
 		return near, nil
 	}
-	go func() { sent = <-done; close(done) }()
 	if _, err := w.Join([]string{"127.0.0.1:9"}); err == nil {
 		t.Fatal("a join without an answer succeeded")
 	}
-	<-done
-	return sent
+	return <-done
 }
 
 // answers returns what the node answers to a stream of these bytes.

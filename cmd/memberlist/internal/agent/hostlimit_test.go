@@ -18,11 +18,13 @@ func (c connFrom) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.
 
 func TestOneHostCannotTakeAllConnections(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
-		a, l := open("a", ""), make(testkit.Pipes)
+		a, l := open("a", ""), testkit.NewPipes()
 		a.serve(l, a.server)
 		dial := func(ip string) net.Conn {
 			near, far := net.Pipe()
-			l <- connFrom{far, ip}
+			if err := l.Offer(t.Context(), connFrom{far, ip}); err != nil {
+				t.Fatal(err)
+			}
 			return near
 		}
 		isServed := func(ip string) {

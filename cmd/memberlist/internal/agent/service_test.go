@@ -2,9 +2,7 @@ package agent
 
 import (
 	"bytes"
-	"context"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -152,17 +150,12 @@ func TestSpoolDropsAndCounts(t *testing.T) {
 
 func TestConnectionsAndBodiesAreBounded(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
-		a, l := open("a", ""), make(testkit.Pipes)
+		a, l := open("a", ""), testkit.NewPipes()
 		a.serve(l, a.Handler())
-		dial := func(context.Context, string, string) (net.Conn, error) {
-			near, far := net.Pipe()
-			l <- far
-			return near, nil
-		}
 		for range maxConnections {
-			dial(t.Context(), "", "")
+			l.Dial(t.Context(), "", "")
 		}
-		begin, client := time.Now(), http.Client{Transport: &http.Transport{DialContext: dial}}
+		begin, client := time.Now(), http.Client{Transport: &http.Transport{DialContext: l.Dial}}
 		answer, err := client.Post("http://a/v1/agent/tags", "", strings.NewReader(strings.Repeat(" ", maxRequest+1)))
 		if err != nil || answer.StatusCode != 400 || time.Since(begin) != readTimeout {
 			t.Fatalf("behind silent clients, after %v: %v, %v", time.Since(begin), answer, err)
