@@ -1,8 +1,13 @@
 // Command testrun is go test with progress: every ten seconds it names up to three running tests.
 // go test itself prints nothing about a package until all of its tests are over. Like go
-// test, it shows the output of a test only if the test fails.
+// test, it shows the output of a test only if the test fails. Its last lines name what has failed.
 //
 //	go run ./internal/tools/testrun -race ./...
+//
+// The argument after -beside lists the folders of other modules. These are tested one after
+// another, beside the current module, with the arguments that follow the list.
+//
+//	go run ./internal/tools/testrun -p 3 ./... -beside 'dropin view' -short ./...
 package main
 
 import (
@@ -10,104 +15,98 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
-	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
 func main() {
-	test := exec.Command("go", append([]string{"test", "-json"}, os.Args[1:]...)...)
-	test.Stderr = os.Stderr
-	stdout, err := test.StdoutPipe()
-	if err == nil {
-		err = test.Start()
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "testrun:", err)
+	if !run(os.Stdout, os.Args[1:]) {
 		os.Exit(1)
 	}
-	tick := time.NewTicker(10 * time.Second)
-	show(os.Stdout, decode(stdout), tick.C)
-	if test.Wait() != nil {
-		os.Exit(1)
+}
+
+// run reports whether all tests have passed.
+func run(w io.Writer, args []string) bool {
+	var modules, moduleArgs []string
+	if i := slices.Index(args, "-beside"); i >= 0 && i+1 < len(args) {
+		modules = strings.Fields(args[i+1])
+		moduleArgs = args[i+2:]
+		args = args[:i]
+	}
+	events := make(chan event)
+	var senders sync.WaitGroup
+	senders.Go(func() { testModule(".", args, events) })
+	senders.Go(func() {
+		for _, dir := range modules {
+			testModule(dir, moduleArgs, events)
+		}
+	})
+	go func() {
+		senders.Wait()
+		close(events)
+	}()
+
+	r := newReport(w)
+	began := time.Now()
+	tick := time.Tick(10 * time.Second)
+	for {
+		select {
+		case <-tick:
+			fmt.Fprintf(w, "%5.0f s  %s\n", time.Since(began).Seconds(), r.progress())
+		case e, more := <-events:
+			if !more {
+				return r.finish()
+			}
+			r.add(e)
+		}
 	}
 }
 
 // event is a line of go test -json, which go doc test2json describes.
 type event struct {
-	Action, Package, Test, Output string
+	Action, Package, Test, Output, FailedBuild string
 }
 
-// decode reads events until the stream ends or is not JSON any more.
-func decode(stream io.Reader) <-chan event {
-	events := make(chan event)
-	go func() {
-		defer close(events)
-		lines := json.NewDecoder(bufio.NewReader(stream))
-		for {
-			var e event
-			if lines.Decode(&e) != nil {
-				return
-			}
+// commandFailed is the action for a go test that has failed without naming a package.
+const commandFailed = "command-failed"
+
+// testModule runs go test in dir, and sends its events.
+func testModule(dir string, args []string, events chan<- event) {
+	test := exec.Command("go", append([]string{"test", "-C", dir, "-json"}, args...)...)
+	test.Stderr = os.Stderr
+	stdout, err := test.StdoutPipe()
+	if err == nil {
+		err = test.Start()
+	}
+	explained := false
+	if err == nil {
+		decode(stdout, func(e event) {
+			explained = explained || e.Action == "fail"
 			events <- e
-		}
-	}()
-	return events
+		})
+		err = test.Wait()
+	}
+	if err != nil && !explained {
+		events <- event{Action: commandFailed, Output: fmt.Sprintf("go test -C %s (%v)", dir, err)}
+	}
 }
 
-// show prints the results of tests that fail and of packages, and at each tick
-// a line with the progress.
-func show(w io.Writer, events <-chan event, tick <-chan time.Time) {
-	began := time.Now()
-	running := map[string]bool{}
-	passed, failed := 0, 0
-	output := map[string]map[string][]byte{} // by package and test; "" is the package itself
+// decode reads events until the stream ends. A line that is not JSON counts as output of the build.
+func decode(stream io.Reader, handle func(event)) {
+	lines := bufio.NewReader(stream)
 	for {
-		select {
-		case <-tick:
-			names := slices.Sorted(maps.Keys(running))
-			fmt.Fprintf(w, "%5.0f s  %d passed, %d failed, running: %s\n",
-				time.Since(began).Seconds(), passed, failed, strings.Join(names[:min(3, len(names))], ", "))
-		case e, more := <-events:
-			if !more {
-				return
-			}
-			texts := output[e.Package]
-			name := path.Base(e.Package) + "." + e.Test
-			line := strings.TrimSpace(e.Output)
-			switch {
-			case e.Action == "build-output":
-				fmt.Fprint(w, e.Output)
-			case e.Action == "start":
-				output[e.Package] = map[string][]byte{}
-			case e.Action == "run" && !strings.Contains(e.Test, "/"):
-				running[name] = true
-			case strings.HasPrefix(line, "--- PASS: "), strings.HasPrefix(line, "--- SKIP: "):
-				// Later output under the name of this test is the panic of another test.
-				delete(texts, e.Test)
-			case e.Action == "output" && line != "PASS" && !strings.HasPrefix(line, "=== "):
-				texts[e.Test] = append(texts[e.Test], e.Output...)
-			case e.Test != "" && e.Action == "pass":
-				passed++
-				delete(running, name)
-			case e.Test != "" && e.Action == "skip":
-				delete(running, name)
-			case e.Test != "" && e.Action == "fail":
-				failed++
-				delete(running, name)
-				w.Write(texts[e.Test])
-				delete(texts, e.Test)
-			case e.Action == "fail": // the package: everything that has not been shown
-				for _, test := range slices.Sorted(maps.Keys(texts)) {
-					w.Write(texts[test])
-				}
-			case e.Action == "pass", e.Action == "skip":
-				w.Write(texts[""])
-			}
+		line, err := lines.ReadBytes('\n')
+		var e event
+		if json.Unmarshal(line, &e) != nil {
+			e = event{Action: "build-output", Output: string(line)}
+		}
+		handle(e)
+		if err != nil {
+			return
 		}
 	}
 }

@@ -1,57 +1,35 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
-// show prints all output that explains a failure, and no output of tests that passed.
-func TestShow(t *testing.T) {
-	for name, test := range map[string]struct{ events, want string }{
-		"a package that passes": {`
-			{"Action":"start","Package":"m/a"}
-			{"Action":"run","Package":"m/a","Test":"TestOne"}
-			{"Action":"output","Package":"m/a","Test":"TestOne","Output":"=== RUN   TestOne\n"}
-			{"Action":"output","Package":"m/a","Test":"TestOne","Output":"    a_test.go:3: a log\n"}
-			{"Action":"output","Package":"m/a","Test":"TestOne","Output":"--- PASS: TestOne (0.00s)\n"}
-			{"Action":"pass","Package":"m/a","Test":"TestOne"}
-			{"Action":"output","Package":"m/a","Output":"PASS\n"}
-			{"Action":"output","Package":"m/a","Output":"ok  \tm/a\t0.1s\n"}
-			{"Action":"pass","Package":"m/a"}`,
-			"ok  \tm/a\t0.1s\n"},
-		"a test that fails": {`
-			{"Action":"start","Package":"m/a"}
-			{"Action":"run","Package":"m/a","Test":"TestOne"}
-			{"Action":"output","Package":"m/a","Test":"TestOne","Output":"    a_test.go:3: the reason\n"}
-			{"Action":"output","Package":"m/a","Test":"TestOne","Output":"--- FAIL: TestOne (0.00s)\n"}
-			{"Action":"fail","Package":"m/a","Test":"TestOne"}
-			{"Action":"output","Package":"m/a","Output":"FAIL\tm/a\t0.1s\n"}
-			{"Action":"fail","Package":"m/a"}`,
-			"    a_test.go:3: the reason\n--- FAIL: TestOne (0.00s)\nFAIL\tm/a\t0.1s\n"},
-		"a panic that goes under the name of a test that passed": {`
-			{"Action":"start","Package":"m/a"}
-			{"Action":"run","Package":"m/a","Test":"TestOne"}
-			{"Action":"output","Package":"m/a","Test":"TestOne","Output":"    a_test.go:3: a log\n"}
-			{"Action":"output","Package":"m/a","Test":"TestOne","Output":"--- PASS: TestOne (1.00s)\n"}
-			{"Action":"output","Package":"m/a","Test":"TestOne","Output":"panic: boom\n"}
-			{"Action":"pass","Package":"m/a","Test":"TestOne"}
-			{"Action":"output","Package":"m/a","Output":"FAIL\tm/a\t2.0s\n"}
-			{"Action":"fail","Package":"m/a"}`,
-			"FAIL\tm/a\t2.0s\npanic: boom\n"},
-		"a package that does not build": {`
-			{"ImportPath":"m/a","Action":"build-output","Output":"a.go:1:1: undefined: x\n"}
-			{"ImportPath":"m/a","Action":"build-fail"}
-			{"Action":"start","Package":"m/a"}
-			{"Action":"output","Package":"m/a","Output":"FAIL\tm/a [build failed]\n"}
-			{"Action":"fail","Package":"m/a","FailedBuild":"m/a"}`,
-			"a.go:1:1: undefined: x\nFAIL\tm/a [build failed]\n"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			var shown strings.Builder
-			show(&shown, decode(strings.NewReader(test.events)), nil)
-			if shown.String() != test.want {
-				t.Errorf("shown:\n%s\nwanted:\n%s", shown.String(), test.want)
-			}
-		})
+func TestLastLinesNameTheFailuresOfAllModules(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("GOWORK", "off")
+	err := os.CopyFS(".", fstest.MapFS{
+		"go.mod":        {Data: []byte("module root\ngo 1.25")},
+		"a.go":          {Data: []byte("package a; var _ = undefined")},
+		"nested/go.mod": {Data: []byte("module nested\ngo 1.25")},
+		"nested/a.go":   {Data: []byte("package a; var _ = undefined")},
+		"good/go.mod":   {Data: []byte("module good\ngo 1.25")},
+		"good/a.go":     {Data: []byte("package a")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = `
+0 passed, 3 failed
+FAILED go test -C missing (exit status 1)
+FAILED nested (does not build)
+FAILED root (does not build)
+`
+	var shown strings.Builder
+	passed := run(&shown, []string{"-vet=off", ".", "-beside", "missing nested good", "-vet=off", "."})
+	if passed || !strings.HasSuffix(shown.String(), want) {
+		t.Errorf("passed: %v, shown:\n%s", passed, &shown)
 	}
 }
