@@ -141,7 +141,6 @@ type Config struct {
 	ProtocolVersion uint8
 
 	// TCPTimeout limits each step of a TCP exchange: connecting, then sending, then receiving.
-	// If the answer to a push/pull begins late, receiving gets up to half as much again.
 	// Zero means 10 s. A longer timeout survives slow links and large states. With a shorter
 	// one, Join gives up earlier on addresses that do not answer. Read live.
 	TCPTimeout time.Duration

@@ -63,7 +63,7 @@ func (p *Places) TryTake(conn net.Conn, source netip.Addr) *Place {
 }
 
 // Take waits for a place. It returns nil if there is none before the timeout, or before ctx
-// ends. conn is nil for a stream that must not be closed for being slow.
+// ends.
 func (p *Places) Take(ctx context.Context, conn net.Conn, source netip.Addr, timeout time.Duration) *Place {
 	t := &Place{source: source, conn: conn, given: make(chan struct{})}
 	p.mu.Lock()

@@ -36,7 +36,7 @@ func (e *Exchanger) dialComparison(d swim.Dial) (notifyUser func(), err error) {
 		if d.User {
 			digest = e.program.StateDigest()
 			if digest == nil {
-				user = e.localState(false)
+				user = e.program.LocalState(false)
 			}
 		}
 		turn := driver.Get(e.driver, func(s *core.Core) swim.Turn { return s.Reconciler().Hello(&x) })
@@ -90,7 +90,7 @@ func (e *Exchanger) converse(c *stream.Conn, x *core.Comparison, first *Remote) 
 			return nil
 		}
 		if sync.Kind == wire.SyncGive && first.sync.User {
-			out.user = e.localState(false)
+			out.user = e.program.LocalState(false)
 		}
 		c.NextFrame()
 		c.Stream().SetDeadline(deadline)
@@ -142,9 +142,6 @@ func (e *Exchanger) answerComparison(c *stream.Conn, hello *Remote) (notifyUser 
 // answerTurn answers one message of the dialer, and reports whether another one may follow. It holds a place
 // for push/pulls only during this turn, because silent dialers would otherwise use the places up.
 func (e *Exchanger) answerTurn(c *stream.Conn, x *core.Comparison, in *Remote) (goesOn bool, err error) {
-	if in.sync.Kind == wire.SyncHello && in.sync.User {
-		defer e.queueAnswer(c, in)()
-	}
 	leave, err := c.TakePushPullPlace()
 	if err != nil {
 		return false, err
@@ -157,7 +154,7 @@ func (e *Exchanger) answerTurn(c *stream.Conn, x *core.Comparison, in *Remote) (
 	}
 	if hello := in.sync; hello.Kind == wire.SyncHello {
 		if hello.User && x.Ended != swim.TooDifferent && (len(hello.Digest) == 0 || !bytes.Equal(hello.Digest, e.program.StateDigest())) {
-			out.user, sync.User = e.localState(false), len(hello.Digest) > 0
+			out.user, sync.User = e.program.LocalState(false), len(hello.Digest) > 0
 		}
 		c.Stream().SetDeadline(time.Now().Add(e.streams.Timeout())) // for all the rest
 	}

@@ -22,7 +22,7 @@ func (e *Exchanger) referralMessage() (envelope.Message, bool) {
 	if turn.Sync.Kind == 0 {
 		return envelope.Message{}, false
 	}
-	return e.turnMessage(&tableState{join: true, records: turn.Entries, cluster: turn.Cluster, user: e.localState(true)}, &turn.Sync), true
+	return e.turnMessage(&tableState{join: true, records: turn.Entries, cluster: turn.Cluster, user: e.program.LocalState(true)}, &turn.Sync), true
 }
 
 // followReferral returns what the seed would have answered: the table of the member that the seed names, with the

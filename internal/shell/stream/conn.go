@@ -399,9 +399,6 @@ func (c *Conn) TakePlace() error {
 	}
 }
 
-// HasPlace reports whether c has a place for a large frame.
-func (c *Conn) HasPlace() bool { return c.place != nil }
-
 // Release gives back the place. The bytes of the frame may still be used.
 func (c *Conn) Release() {
 	if c.place != nil {

@@ -150,29 +150,18 @@ func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire
 // Request sends a message on a stream that this node opened, and reads the beginning of
 // the answer. If the answer reports an error, Request returns it as a RemoteError.
 func (c *Conn) Request(ctx context.Context, msg envelope.Message, timeout time.Duration) (wire.Type, error) {
-	return c.RequestQueued(ctx, msg, timeout, 0)
-}
-
-// RequestQueued is Request for a message that the other end may keep in a queue, for longestWait at most.
-// The answer must begin within timeout, but that wait is not taken from the time for its transfer.
-func (c *Conn) RequestQueued(ctx context.Context, msg envelope.Message, timeout, longestWait time.Duration) (wire.Type, error) {
 	sendErr := c.Send(msg)
 	if sendErr != nil && !sockets.ClosedByPeer(sendErr) {
 		return 0, dialerError(ctx, sendErr)
 	}
 	// If the other end closed the stream early, it may have sent an answer that says why.
-	sent := time.Now()
-	deadline := sent.Add(timeout)
-	c.conn.SetDeadline(deadline)
-	if err := c.need(1); err != nil {
-		return 0, dialerError(ctx, err)
-	}
-	if longestWait > 0 {
-		c.conn.SetDeadline(deadline.Add(min(time.Since(sent), longestWait)))
-	}
+	c.conn.SetDeadline(time.Now().Add(timeout))
 	kind, err := c.readAnswerType()
 	if err != nil {
-		return 0, err
+		if c.read > 0 {
+			return 0, err
+		}
+		return 0, dialerError(ctx, err)
 	}
 	if kind == wire.TypeError {
 		var e wire.ErrorResponse

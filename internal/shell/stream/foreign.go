@@ -32,8 +32,11 @@ var otherServers = []struct{ start, name string }{
 	{"SSH-", "an SSH server"},
 }
 
-// readAnswerType is ReadType for the dialer, once the first byte has arrived. Its error names another service that has answered.
+// readAnswerType is ReadType for the dialer. Its error names another service that has answered.
 func (c *Conn) readAnswerType() (wire.Type, error) {
+	if err := c.need(1); err != nil {
+		return 0, err
+	}
 	for _, server := range otherServers {
 		if c.buf[0] != server.start[0] {
 			continue
