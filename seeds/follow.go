@@ -24,8 +24,8 @@ const (
 	// The pauses grow by their length with each crowd of host names, because each needs a look-up.
 	crowd = 32
 
-	// joiners is how many members, on average, try a missing address in one usual pause. A frozen node
-	// serves their joins together when it wakes. With fewer, 30 s could pass without any attempt.
+	// joiners is how many members, on average, join a missing address in one usual pause without
+	// checking it first. A frozen node serves their joins together when it wakes.
 	joiners = 5
 
 	// joinTime is how long it takes to join a distant node, and to tell all members.
@@ -56,8 +56,10 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // every 2 s while the node is alone, and otherwise every 13 to 20 s. It asks less often if source names more than
 // 31 host names.
 //
-// A node tries a new address within seconds. If that fails, or if the member at an address is lost, the members take turns:
-// each time, about five of them try it, whatever the size of the cluster. So give all members the same source.
+// A node tries a new address within seconds. If that fails, or if the member at an address is
+// lost, about five members try to join it each time. The others check whether it answers, and join
+// it only then. So a seed is found within a minute of answering, even if only one member's source
+// names it. That can take longer if over 16 addresses are missing, or with over 31 host names.
 //
 // Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep other clusters out.
 // When source no longer names an address, the node stops trying it. A source that fails removes nothing,
@@ -105,6 +107,8 @@ type follower struct {
 
 	names     int             // how many of listed are host names
 	wasMember map[string]bool // the last round's result of LookupSeeds
+
+	checked map[string]time.Time // when each missing address was last checked
 }
 
 func newFollower(list *memberlist.Memberlist, source Source) *follower {
@@ -116,6 +120,7 @@ func newFollower(list *memberlist.Memberlist, source Source) *follower {
 		rng:       rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		readiness: readiness{node: peek.SeedsOf(list), began: time.Now()},
 		known:     map[string]time.Time{},
+		checked:   map[string]time.Time{},
 	}
 }
 
@@ -139,25 +144,36 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	f.failure.note(problem.Of(f.list), failure, f.list.NumMembers() <= 1)
 	f.remember(isMember)
 	f.names = len(slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !isHostName(arg) }))
-	due := f.takeTurns(f.due(isMember))
+	missing := f.due(isMember)
+	due := f.takeTurns(missing)
 	f.wasMember = isMember
 	batch := slices.Concat(due, f.readiness.balancers(f.list.NumMembers(), isMember))
 	batch = batch[:min(len(batch), atOnce)]
-	if len(batch) > 0 {
-		for _, address := range batch {
-			f.known[address] = time.Now()
-		}
-		if _, err := f.join(ctx, batch); err != nil && ctx.Err() == nil {
-			f.report(err)
-		}
+	for _, address := range batch {
+		f.known[address] = time.Now()
 	}
+	answered := f.startChecks(ctx, f.toCheck(missing, due))
+	f.joinAll(ctx, batch)
 	untried := len(due) > atOnce && f.known[due[atOnce]].IsZero()
 	f.readiness.update(f.list.NumMembers(), isMember, failure == nil, untried)
+	if err := f.joinAnswered(ctx, answered()); err != nil {
+		return 0, err
+	}
 	pause = usualPause + rand.N(usualPause/2)
 	if untried || f.list.NumMembers() <= 1 {
 		pause = shortPause
 	}
 	return pause * time.Duration(f.slowdown()), nil
+}
+
+// joinAll joins the addresses, if there are any, and reports a failure.
+func (f *follower) joinAll(ctx context.Context, addresses []string) {
+	if len(addresses) == 0 {
+		return
+	}
+	if _, err := f.join(ctx, addresses); err != nil && ctx.Err() == nil {
+		f.report(err)
+	}
 }
 
 // lookUp returns the result of LookupSeeds. If that has a new address, most nodes wait for some seconds
@@ -186,7 +202,7 @@ func (f *follower) hasNewAddress(isMember map[string]bool) bool {
 // slowdown returns the factor by which host names lengthen the pauses.
 func (f *follower) slowdown() int { return 1 + f.names/crowd }
 
-// takeTurns returns the due addresses that this node tries, and leaves the rest to other members for one pause.
+// takeTurns returns the due addresses that this node joins without a check in this round.
 // A new address is always tried, because the source of no other member may name it.
 func (f *follower) takeTurns(due []string) (own []string) {
 	members := f.list.NumMembers()

@@ -14,6 +14,10 @@ type Seeds interface {
 	// IsOwnAddress reports whether an address from LookupSeeds can lead only to this node.
 	IsOwnAddress(address string) bool
 
+	// Answers reports whether a node sends its member list from an IP address that LookupSeeds has
+	// returned. Neither node merges anything. For Status, a failure counts as that of a join.
+	Answers(ctx context.Context, address string) bool
+
 	// IsOnlySeed reports whether the node is alone, and each of its seeds has led to itself.
 	IsOnlySeed() bool
 

@@ -23,6 +23,20 @@ func (e *Exchanger) IsOwnAddress(address string) bool {
 	return driver.Get(e.driver, func(s *core.Core) bool { return s.Search().IsOwnAddress(at) })
 }
 
+// Answers implements peek.Seeds.
+func (e *Exchanger) Answers(ctx context.Context, address string) bool {
+	found, err := e.resolve(ctx, address)
+	if err != nil || len(found) == 0 {
+		return false
+	}
+	to := found[0]
+	_, err = e.readTable(ctx, to)
+	if err != nil && ctx.Err() == nil {
+		e.report.Seeds.Tried(to.Addr, &Failure{Address: to.String(), Err: err})
+	}
+	return err == nil
+}
+
 // IsOnlySeed implements peek.Seeds.
 func (e *Exchanger) IsOnlySeed() bool { return driver.Get(e.driver, (*core.Core).IsOnlySeed) }
 

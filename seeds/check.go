@@ -1,0 +1,72 @@
+package seeds
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// A node cannot rely on other members to join an address, because their sources may not name it.
+// So outside its turn, a node checks whether the address answers. Unlike a join, a check carries
+// no user state, and the seed has nothing to merge.
+
+// toCheck returns up to atOnce of the missing addresses that are not among own, beginning with
+// those whose last check is oldest.
+func (f *follower) toCheck(missing, own []string) []string {
+	maps.DeleteFunc(f.checked, func(address string, _ time.Time) bool {
+		return f.known[address].IsZero() // a member has the address, or the source has dropped it
+	})
+	rest := slices.DeleteFunc(slices.Clone(missing), func(address string) bool {
+		return isHostName(address) || slices.Contains(own, address)
+	})
+	slices.SortStableFunc(rest, func(a, b string) int { return f.checked[a].Compare(f.checked[b]) })
+	rest = rest[:min(len(rest), atOnce)]
+	for _, address := range rest {
+		f.checked[address] = time.Now()
+	}
+	return rest
+}
+
+// startChecks checks the addresses in parallel, because each silent one takes TCPTimeout.
+// The caller must call answered, which waits for the checks.
+func (f *follower) startChecks(ctx context.Context, addresses []string) (answered func() []string) {
+	var checks sync.WaitGroup
+	found := make([]string, len(addresses))
+	for i, address := range addresses {
+		checks.Go(func() {
+			if peek.SeedsOf(f.list).Answers(ctx, address) {
+				found[i] = address
+			}
+		})
+	}
+	return func() []string {
+		checks.Wait()
+		return slices.DeleteFunc(found, func(address string) bool { return address == "" })
+	}
+}
+
+// joinAnswered joins the addresses that have answered a check. A seed that was frozen answers many
+// members at once, so most of them wait for some seconds, and find that another one has joined it.
+func (f *follower) joinAnswered(ctx context.Context, answered []string) error {
+	if len(answered) == 0 {
+		return nil
+	}
+	if !wait.Sleep(ctx, swim.Stagger(f.rng, f.list.NumMembers(), 1, joinTime)) {
+		return context.Cause(ctx)
+	}
+	isMember, err := f.list.LookupSeeds(ctx, f.listed)
+	if err != nil {
+		return err
+	}
+	f.joinAll(ctx, slices.DeleteFunc(answered, func(address string) bool {
+		member, named := isMember[address]
+		return member || !named
+	}))
+	return nil
+}
