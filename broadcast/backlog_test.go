@@ -91,6 +91,39 @@ func TestSlowReceiveKeepsItsPlaceAmongTheCallsOfNotifyMsg(t *testing.T) {
 	})
 }
 
+func TestDirectMessageOvertakesALongBacklog(t *testing.T) {
+	const broadcasts, direct = 2000, 5
+	inCluster(t, 1, func(c *cluster) {
+		d := &oneAtATime{order: make(chan string, broadcasts+direct)}
+		slow, sender := c.create("slow", func(conf *memberlist.Config) { conf.Delegate = d }), c.members[0]
+		slow.options.Receive = func(_ string, msg []byte) { d.NotifyMsg(msg) }
+		c.join(slow)
+		time.Sleep(time.Second)
+		for range broadcasts {
+			c.must(sender.Send(nil))
+		}
+		time.Sleep(time.Second)
+		before := len(d.order)
+		for range direct {
+			c.must(sender.Memberlist().SendBestEffort(slow.Memberlist().LocalNode(), []byte("direct")))
+		}
+		overtaken := 0
+		for range broadcasts + direct {
+			overtaken++
+			if <-d.order == "direct" {
+				overtaken = 0
+			}
+		}
+		// One call may end while the packets travel, one runs, and one may come between them.
+		if waited := broadcasts - before - overtaken; waited > 3 {
+			c.t.Errorf("direct messages have waited for %d calls of Receive", waited)
+		}
+		if d.overlaps.Load() > 0 {
+			c.t.Error("Receive has run beside NotifyMsg")
+		}
+	})
+}
+
 func TestRepairOverTCPReleasesNoHeldMessage(t *testing.T) {
 	inCluster(t, 1, func(c *cluster) {
 		m, from := c.members[0], sender{name: "a"}

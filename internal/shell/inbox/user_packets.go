@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
@@ -20,8 +19,9 @@ import (
 type messageQueue struct {
 	mu       sync.Mutex // leaf
 	queue    wait.Queue[queuedMessage]
-	bytes    int  // in queue
-	holds    int  // entries of queue that are no message: see Hold
+	bytes    int    // in queue
+	taken    uint64 // messages that have left queue
+	held     heldCalls
 	active   bool // a messageLoop runs or is about to start
 	stopped  bool
 	dropped  atomic.Uint64
@@ -30,13 +30,10 @@ type messageQueue struct {
 }
 
 type queuedMessage struct {
-	buf   []byte
-	after uint64    // number of the event that must be delivered first
-	held  peek.Held // if not 0, the entry stands for calls that a layer holds
+	buf    []byte
+	after  uint64 // number of the event that must be delivered first
+	isHeld bool   // the entry is no message, but one of the heldCalls
 }
-
-// waiting returns the number of messages. q.mu must be held.
-func (q *messageQueue) waiting() int { return q.queue.Len() - q.holds }
 
 // handoffBytes bounds the bytes of the user messages that wait, because compression lets
 // a small packet hold a large message. A message that finds the queue empty may be
@@ -56,11 +53,11 @@ func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
 		q.mu.Unlock()
 		return
 	}
-	if q.waiting() == 0 { // the Delegate keeps up, but it cannot make room between messages that come at once
+	if q.queue.Len() == 0 { // the Delegate keeps up, but it cannot make room between messages that come at once
 		depth = max(depth, messageBatch)
 	}
 	for _, msg := range msgs {
-		if waiting := q.waiting(); waiting < depth && (waiting == 0 || q.bytes+len(msg) <= handoffBytes) {
+		if waiting := q.queue.Len(); waiting < depth && (waiting == 0 || q.bytes+len(msg) <= handoffBytes) {
 			if !given || cap(msg)-len(msg) > handoffSlack {
 				buf := make([]byte, len(msg)) // faster than bytes.Clone
 				copy(buf, msg)
@@ -72,7 +69,7 @@ func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
 		}
 	}
 	q.progress.Push(queued)
-	if b.Startup.Running() && (q.waiting() > depth/2 || q.bytes > handoffBytes/2) {
+	if b.Startup.Running() && (q.queue.Len() > depth/2 || q.bytes > handoffBytes/2) {
 		b.Startup.AllowMessages()
 	}
 	b.unlockAndDeliver()
@@ -85,23 +82,11 @@ func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
 	}
 }
 
-// Hold queues the calls that a peek.PacketLayer holds, in the place of the message that has caused them. They do not
-// count towards Config.HandoffQueueDepth, because the layer bounds them. held must be positive.
-func (b *Inbox) Hold(held peek.Held) {
-	q, after := &b.messages, b.events.progress.Last()
-	q.mu.Lock()
-	if !q.stopped {
-		q.queue.Push(queuedMessage{after: after, held: held})
-		q.holds++
-		q.progress.Push(1)
-	}
-	b.unlockAndDeliver()
-}
-
 // unlockAndDeliver unlocks the queue, and starts a messageLoop if one is needed.
 func (b *Inbox) unlockAndDeliver() {
 	q := &b.messages
-	start := q.queue.Len() > 0 && !q.active
+	hasWork := q.queue.Len() > 0 || q.held.count > 0
+	start := hasWork && !q.active
 	q.active = q.active || start
 	if start && q.loop == nil {
 		q.loop = b.messageLoop
@@ -116,7 +101,7 @@ func (b *Inbox) unlockAndDeliver() {
 func (b *Inbox) WaitingMessages() int {
 	b.messages.mu.Lock()
 	defer b.messages.mu.Unlock()
-	return b.messages.waiting()
+	return b.messages.queue.Len()
 }
 
 // messageLoop calls NotifyMsg for the messages in the queue, one at a time. Messages
@@ -125,7 +110,7 @@ func (b *Inbox) WaitingMessages() int {
 // because the callback may be the caller of Shutdown.
 func (b *Inbox) messageLoop() {
 	defer b.life.LeaveWork()
-	var hand [messageBatch]queuedMessage
+	var hand batch
 	var passed uint64 // the newest event that this loop has waited for
 	for {
 		n := b.messages.take(&hand)
@@ -154,8 +139,8 @@ func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 		for len(msgs) > 0 && msgs[0].after == after && b.life.Checks() == checks {
 			switch {
 			case b.life.Closing():
-			case msgs[0].held > 0:
-				b.program.Release(msgs[0].held)
+			case msgs[0].isHeld:
+				b.program.Release(1)
 			default:
 				b.program.NotifyMsg(msgs[0].buf)
 			}
@@ -172,18 +157,23 @@ func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 // not count towards Config.HandoffQueueDepth.
 const messageBatch = 32
 
+// batch has room for the messages, and for one held call behind them.
+type batch [messageBatch + 1]queuedMessage
+
 // take moves the oldest messages into hand and returns how many. If it returns 0, the
 // calling messageLoop must end, because the next message starts another one.
-func (q *messageQueue) take(hand *[messageBatch]queuedMessage) int {
+func (q *messageQueue) take(hand *batch) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n := min(len(hand), q.queue.Len())
+	n := q.held.letPass(q.taken, min(messageBatch, q.queue.Len()))
 	for i := range n {
 		q.queue.PopInto(&hand[i])
 		q.bytes -= len(hand[i].buf)
-		if hand[i].held > 0 {
-			q.holds--
-		}
+	}
+	q.taken += uint64(n)
+	if q.held.isDue(q.taken) {
+		hand[n] = q.held.pop()
+		n++
 	}
 	q.active = n > 0
 	return n
@@ -193,7 +183,7 @@ func (q *messageQueue) take(hand *[messageBatch]queuedMessage) int {
 func (q *messageQueue) stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.stopped, q.bytes, q.holds = true, 0, 0
+	q.stopped, q.bytes, q.held = true, 0, heldCalls{}
 	q.queue.Clear()
 	q.progress.Stop()
 }

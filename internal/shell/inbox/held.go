@@ -1,0 +1,64 @@
+package inbox
+
+import (
+	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// heldCalls has the calls of the program that a peek.PacketLayer holds. While they are few, they
+// keep their places among the user messages. But a layer may hold calls for minutes, so beyond
+// maxInOrder one call takes turns with a batch of messages. A call never overtakes a message.
+type heldCalls struct {
+	queue wait.Queue[hold]
+	count peek.Held // of all holds
+}
+
+const maxInOrder = 32
+
+// hold is the calls that one message has caused.
+type hold struct {
+	calls  peek.Held
+	behind uint64 // how many user messages were queued before
+	after  uint64 // number of the event that must be delivered first
+}
+
+// Hold queues the calls that a peek.PacketLayer holds. They do not count towards
+// Config.HandoffQueueDepth, because the layer bounds them. held must be positive.
+func (b *Inbox) Hold(held peek.Held) {
+	q, after := &b.messages, b.events.progress.Last()
+	q.mu.Lock()
+	if !q.stopped {
+		q.held.queue.Push(hold{calls: held, behind: q.taken + uint64(q.queue.Len()), after: after})
+		q.held.count += held
+		q.progress.Push(int(held))
+	}
+	b.unlockAndDeliver()
+}
+
+// letPass returns how many of the n messages that follow the taken ones go before the next call.
+func (h *heldCalls) letPass(taken uint64, n int) int {
+	switch {
+	case h.count == 0 || h.count > maxInOrder:
+		return n
+	case h.isDue(taken):
+		return 0
+	}
+	return min(n, int(h.queue.First().behind-taken))
+}
+
+// isDue reports whether a call waits, and all messages before it are among the taken ones.
+func (h *heldCalls) isDue(taken uint64) bool {
+	return h.count > 0 && h.queue.First().behind <= taken
+}
+
+// pop removes the oldest call, which must exist.
+func (h *heldCalls) pop() queuedMessage {
+	first := h.queue.First()
+	call := queuedMessage{after: first.after, isHeld: true}
+	h.count--
+	first.calls--
+	if first.calls == 0 {
+		h.queue.Pop()
+	}
+	return call
+}
