@@ -19,9 +19,11 @@ var ErrQueueFull = errors.New("broadcast: the queue is full")
 // Options has the program's functions. Each may be nil, and may call any method. Like delegates, they may be called
 // before Create has returned, and at the same time as each other.
 type Options struct {
-	// Receive gets a message of another member, and may keep it. The calls come one at a time, where those of
-	// Delegate.NotifyMsg do. A slow call delays both, but does not slow the senders or the forwarding. Further messages
-	// wait in Stats.Backlog. Beyond 16 MiB, counting 240 bytes and the sender's name with each, they cause Missed.
+	// Receive gets a message of another member, and may keep it. The calls come one at a time,
+	// where those of Delegate.NotifyMsg do. Further messages wait in Stats.Backlog, and direct
+	// messages overtake them if there are over 32. From 8,000 on, the senders slow down to 200
+	// packets a second. If Receive is slower still, the backlog fills: beyond 16 MiB, counting 240
+	// bytes and the sender's name with each message, further ones cause Missed.
 	Receive func(from string, msg []byte)
 
 	// Missed says that at least one message of the member from cannot be repaired, usually because this node or the sender was cut

@@ -16,7 +16,7 @@ type control struct {
 	verb    uint64
 	overTCP bool          // so the answer must use TCP too
 	uptime  time.Duration // since the sender's Create
-	queued  uint64        // in an ack, the bytes in its sender's outbox; earlier releases send 0
+	queued  uint64        // only in an ack: see queuedForAck; earlier releases send 0
 
 	// A digest has the changes of its sender's history after version from, and up to version to. Its ack repeats both.
 	// An offer has a random token in from, and its sender's last message in to. Its claim repeats the token, and has in

@@ -25,12 +25,14 @@ var (
 	loadSeed  = flag.Uint64("load.seed", 0, "the first seed of TestAcceptedMessagesArriveUnderAnyLoad")
 	loadRuns  = flag.Uint64("load.runs", 0, "how many seeds it runs")
 	loadRates = flag.Bool("load.rates", false, "run TestSimulatedRates")
-	loadWork  = flag.Int("load.work", 40, "how many MB its members receive in all, at most, which bounds the CPU time of a seed")
+	loadWork  = flag.Int("load.work", 40, "how many MB its members receive in all in a short run, at most, which bounds the CPU time")
 )
 
 // The limits of docs/limits.md.
 const (
 	highestRate  = 1e6 // bytes a second
+	assuredRate  = 200 // packets a second
+	packetBytes  = 1166
 	messageExtra = 20 + len("cache-7d4b9c6f58-00000")
 	backlogBytes = 16 << 20
 	backlogExtra = 220 + messageExtra
@@ -38,7 +40,15 @@ const (
 	deliveryTime = 30 * time.Second
 )
 
-// workload is a cluster without faults, and what its members try to send.
+// throttle is a way to slow one member down.
+type throttle string
+
+const (
+	smallPackets throttle = "has small packets"
+	pauses       throttle = "is paused for 80 ms in 100"
+)
+
+// workload is a cluster without packet loss, and what its members try to send.
 type workload struct {
 	members, senders int           // the first members send
 	distant          int           // so many of the last members have the round trip
@@ -47,6 +57,7 @@ type workload struct {
 	lasts            time.Duration
 	most             int           // messages; 0 is no limit
 	receiveTakes     time.Duration // on the last member
+	throttle         throttle      // of the first member that does not send
 }
 
 // randomWorkload prefers small clusters, because they take less CPU time.
@@ -65,12 +76,47 @@ func randomWorkload(seed uint64) workload {
 	if rng.IntN(3) == 0 {
 		w.receiveTakes = time.Duration(between(1, 21)) * time.Millisecond
 	}
+	w.throttle = []throttle{"", "", smallPackets, pauses}[rng.IntN(4)]
+	if rng.IntN(10) == 0 {
+		w.prolong(rng)
+	}
 	return w
 }
 
+// prolong lets several members of a small cluster offer more than a backlog holds, for a minute.
+// The last member's Receive keeps up with 200 to 400 packets a second.
+func (w *workload) prolong(rng *rand.Rand) {
+	w.members = min(max(3, w.members), 3+rng.IntN(3))
+	w.senders = 2 + rng.IntN(w.members-2)
+	w.distant = rng.IntN(2)
+	w.lasts, w.most = time.Minute, 0
+	w.rate = max(w.rate, 4*assuredRate*w.perPacket())
+	w.receiveTakes = time.Second / time.Duration((assuredRate+rng.IntN(assuredRate))*w.perPacket())
+}
+
+// perPacket returns how many messages fit into a packet at most.
+func (w workload) perPacket() int { return packetBytes / (w.size + messageExtra - 2) }
+
+// assured returns how many messages a second the cluster must carry. A message that has waited or
+// has a high number is a few bytes longer.
+func (w workload) assured() int {
+	return min(w.rate, assuredRate*(packetBytes/(w.size+messageExtra+7)))
+}
+
+func (w workload) receiveKeepsUp() bool {
+	return time.Duration(assuredRate*w.perPacket())*w.receiveTakes <= time.Second
+}
+
+// has reports whether member i has that throttle.
+func (w workload) has(i int, t throttle) bool { return i == w.senders && w.throttle == t }
+
 func (w workload) String() string {
-	return fmt.Sprintf("%d members, %d of them %v away; %d send %d a second of %d bytes; the last takes %v for each",
-		w.members, w.distant, w.roundTrip, w.senders, w.rate, w.size, w.receiveTakes)
+	text := fmt.Sprintf("%d members, %d of them %v away; %d send %d a second of %d bytes for %v; the last takes %v for each",
+		w.members, w.distant, w.roundTrip, w.senders, w.rate, w.size, w.lasts, w.receiveTakes)
+	if w.throttle != "" && w.senders < w.members {
+		text += fmt.Sprintf("; member %d %s", w.senders, w.throttle)
+	}
+	return text
 }
 
 // receiver counts how often a member has got each message.
@@ -111,6 +157,9 @@ func startWorkload(t *testing.T, w workload) *loadedCluster {
 	for i, name := range c.names {
 		r, conf := &receiver{times: map[uint64]int{}}, config(c.network, name)
 		conf.EnableCompression = false
+		if w.has(i, smallPackets) {
+			conf.UDPBufferSize = 512
+		}
 		var err error
 		r.Bus, err = broadcast.Create(conf, broadcast.Options{Receive: func(_ string, msg []byte) {
 			if i == w.members-1 {
@@ -131,7 +180,21 @@ func startWorkload(t *testing.T, w workload) *loadedCluster {
 		c.network.SetLink(memberlisttest.Any, name, memberlisttest.Faults{Latency: w.roundTrip / 2})
 	}
 	time.Sleep(5 * time.Second)
+	if w.throttle == pauses && w.senders < w.members {
+		var pausing sync.WaitGroup
+		pausing.Go(func() { c.keepPausing(c.names[w.senders]) })
+		t.Cleanup(pausing.Wait)
+	}
 	return c
+}
+
+func (c *loadedCluster) keepPausing(name string) {
+	for c.t.Context().Err() == nil {
+		c.network.Pause(name)
+		time.Sleep(80 * time.Millisecond)
+		c.network.Resume(name)
+		time.Sleep(20 * time.Millisecond)
+	}
 }
 
 // send lets the senders take turns for some time, and returns how many messages were accepted.
@@ -160,12 +223,19 @@ func (c *loadedCluster) send(d time.Duration) (accepted int) {
 	return accepted
 }
 
+// mayFallBehind reports whether member i forwards less than the others may send. Its queue can
+// overflow then, which must cost no member a message.
+func (c *loadedCluster) mayFallBehind(i int) bool { return c.has(i, smallPackets) }
+
 // sample notes the longest queues, and reports whether all messages have reached the members.
 func (c *loadedCluster) sample() (haveArrived bool) {
 	haveArrived = true
-	for _, r := range c.receivers {
+	for i, r := range c.receivers {
 		s := r.Stats()
-		c.mostQueued, c.mostBacklog = max(c.mostQueued, s.Queued), max(c.mostBacklog, s.Backlog)
+		if !c.mayFallBehind(i) {
+			c.mostQueued = max(c.mostQueued, s.Queued)
+		}
+		c.mostBacklog = max(c.mostBacklog, s.Backlog)
 		haveArrived = haveArrived && s.Sent+s.Received == c.accepted
 	}
 	return haveArrived
@@ -184,7 +254,8 @@ func (c *loadedCluster) expectDelivery() {
 		c.t.Errorf("%v: %d bytes have waited to be sent, and %d for Receive", c.workload, c.mostQueued, backlog)
 	}
 	checked := c.receivers
-	if backlog > backlogBytes*98/100 { // it was full between two samples
+	wasFull := backlog > backlogBytes*98/100 // perhaps between two samples
+	if wasFull && !c.receiveKeepsUp() {
 		checked = checked[:c.members-1]
 	}
 	for i, r := range checked {
@@ -194,7 +265,8 @@ func (c *loadedCluster) expectDelivery() {
 				once++
 			}
 		}
-		if s.Sent+once != c.accepted || s.Missed > 0 || s.NotForwarded > 0 {
+		hasOverflowed := s.NotForwarded > 0 && !c.mayFallBehind(i)
+		if s.Sent+once != c.accepted || s.Missed > 0 || hasOverflowed {
 			c.t.Errorf("%v: member %d has got %d of %d messages once; %+v", c.workload, i, once, c.accepted-s.Sent, s)
 			return
 		}
@@ -204,9 +276,13 @@ func (c *loadedCluster) expectDelivery() {
 func runWorkload(t *testing.T, w workload) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startWorkload(t, w)
+		began := time.Now()
 		accepted := c.send(w.lasts)
+		if want := w.assured() * int(time.Since(began).Milliseconds()) / 1000; accepted < want {
+			t.Errorf("%v: %d messages were accepted, want at least %d", w, accepted, want)
+		}
 		c.expectDelivery()
-		t.Logf("%v: %d messages accepted; %d KB queued", w, accepted, c.mostQueued/1000)
+		t.Logf("%v: %d messages accepted; %d KB queued; a backlog of %d", w, accepted, c.mostQueued/1000, c.mostBacklog)
 	})
 }
 
@@ -230,7 +306,55 @@ func TestDistantMemberCausesNoLoss(t *testing.T) {
 	runWorkload(t, workload{members: 11, senders: 1, distant: 1, roundTrip: 100 * time.Millisecond, size: 1000, rate: 800, lasts: 20 * time.Second})
 }
 
-func TestSlowReceiveLosesNothingAndSlowsNoSender(t *testing.T) {
+func TestBulkSendToASlowReceiveLosesNothing(t *testing.T) {
+	testkit.Long(t)
+	testkit.Heavy(t)
+	for name, w := range map[string]workload{
+		"2 ms":           {members: 3, senders: 1, size: 1000, most: 40_000, receiveTakes: 2 * time.Millisecond},
+		"short messages": {members: 3, senders: 2, size: 8, most: 120_000, receiveTakes: 200 * time.Microsecond},
+	} {
+		w.rate, w.lasts = 2000*w.perPacket(), 2*time.Minute
+		t.Run(name, func(t *testing.T) { runWorkload(t, w) })
+	}
+}
+
+func TestSeveralSendersLoseNothingInAMinute(t *testing.T) {
+	testkit.Long(t)
+	testkit.Heavy(t)
+	runWorkload(t, workload{members: 4, senders: 3, size: 1000, rate: 3000, lasts: time.Minute, receiveTakes: 5 * time.Millisecond})
+}
+
+func TestThrottledMemberLeavesTheOthers200PacketsASecond(t *testing.T) {
+	testkit.Slow(t)
+	testkit.Heavy(t)
+	runWorkload(t, workload{
+		members: 5, senders: 1, distant: 5, roundTrip: 100 * time.Millisecond, throttle: smallPackets,
+		size: 300, rate: 600, lasts: 10 * time.Second,
+	})
+}
+
+func TestThrottledMemberWhoseQueueOverflowsStillSends(t *testing.T) {
+	testkit.Long(t)
+	testkit.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := startWorkload(t, workload{
+			members: 3, senders: 1, distant: 3, roundTrip: 100 * time.Millisecond, throttle: smallPackets,
+			size: 300, rate: 600,
+		})
+		c.send(35 * time.Second)
+		throttled := c.receivers[1]
+		if s := throttled.Stats(); s.NotForwarded == 0 {
+			t.Errorf("the queue has not overflowed: %+v", s)
+		}
+		for range 200 {
+			must(t, throttled.Send(binary.BigEndian.AppendUint64(nil, c.accepted)))
+			c.accepted++
+		}
+		c.expectDelivery()
+	})
+}
+
+func TestShortBacklogLosesNothingAndSlowsNoSender(t *testing.T) {
 	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := startWorkload(t, workload{members: 2, senders: 1, size: 1000, rate: 800, receiveTakes: 10 * time.Millisecond})

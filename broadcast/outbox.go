@@ -7,9 +7,10 @@ import (
 )
 
 const (
-	// Send is refused from busyBacklog bytes on, which take a second at the normal pace, unless fewer than ownRoom of them are this node's.
-	// So the senders that fill the queues are slowed down, and no others. From fullBacklog on it is always refused, however
-	// many members send. Forwarded messages have more room, because their senders get no error.
+	// Send is refused from busyBacklog bytes on, which take a second at the normal pace, unless
+	// fewer than ownRoom of them are this node's. So the senders that fill the queues are slowed
+	// down, and no others. fullBacklog bounds the sum if very many members send: see refusesOwn.
+	// Forwarded messages have more room, because their senders get no error.
 	busyBacklog = 256 << 10
 	ownRoom     = 32 << 10
 	fullBacklog = maxBacklog / 2
@@ -19,6 +20,10 @@ const (
 	// every batchPause, so that steady messages share packets.
 	batchPause = 200 * time.Millisecond
 	burst      = 8
+
+	// A process that wakes late sends up to maxOverdue packets at once. So it keeps the normal pace
+	// although timers are inexact, or a CPU limit stops it for most of every 100 ms.
+	maxOverdue = 20
 )
 
 // outbox has the records that wait for a batch.
@@ -29,6 +34,7 @@ type outbox struct {
 	pushed  uint64    // records so far
 	urgent  uint64    // that many of the first records do not wait for others
 	last    time.Time // of the last packet
+	slot    time.Time // when the last packet would have left if the process were never late
 	paid    time.Time // moves on by batchPause with each packet
 	pace    pace
 }
@@ -37,6 +43,9 @@ type outbox struct {
 type cost struct{ all, own int }
 
 func (o *outbox) push(now time.Time, r *record, isOwn bool) {
+	if o.waiting.all < maxPacket { // a quiet time leaves nothing to make up for
+		o.slot = swim.MaxTime(o.slot, now.Add(-fullPause))
+	}
 	c := cost{all: len(r.encode(now))}
 	if isOwn {
 		c.own = c.all
@@ -48,11 +57,6 @@ func (o *outbox) push(now time.Time, r *record, isOwn bool) {
 	o.pushed++
 }
 
-func (o *outbox) refusesOwn() bool {
-	hasHadItsShare := o.waiting.all >= busyBacklog && o.waiting.own >= ownRoom
-	return hasHadItsShare || o.waiting.all >= fullBacklog
-}
-
 func (o *outbox) taken() uint64 { return o.pushed - uint64(len(o.records)) }
 
 // hurry lets the records that wait leave as soon as full packets would.
@@ -60,7 +64,7 @@ func (o *outbox) hurry() { o.urgent = o.pushed }
 
 // due returns when the next packet may leave, if there are records.
 func (o *outbox) due(room int) (time.Time, bool) {
-	due := o.last.Add(o.pace.pause())
+	due := o.slot.Add(o.pace.pause())
 	mayWait := o.waiting.all < room && o.taken() >= o.urgent
 	if affordable := o.paid.Add(-(burst - 1) * batchPause); mayWait && affordable.After(due) {
 		due = affordable
@@ -77,11 +81,12 @@ func (o *outbox) take(now time.Time, room int) []byte {
 	}
 	clear(o.records[:n])
 	o.records, o.costs = o.records[n:], o.costs[n:]
-	// A process that wakes late makes up for the quick packets of one fullPause.
-	o.last = swim.MaxTime(o.last.Add(o.pace.pause()), now.Add(o.pace.pause()-fullPause))
-	if o.last.After(now) {
-		o.last = now
+	pause := o.pace.pause()
+	o.slot = swim.MaxTime(o.slot, now.Add(-maxOverdue*pause)).Add(pause)
+	if o.slot.After(now) {
+		o.slot = now
 	}
+	o.last = now
 	o.paid = now.Add(min(max(0, o.paid.Sub(now))+batchPause, burst*batchPause))
 	return packet
 }

@@ -2,24 +2,30 @@ package broadcast
 
 import "time"
 
-// The pace of the outbox is backpressure from hop to hop. Each ack tells how many bytes wait in its sender's outbox. A
-// node holds back while a peer has a window more than itself. Then its own outbox grows, and so on up to the senders,
-// whose Send fails. The node with the fullest outbox never holds back, so the members cannot block each other.
+// The pace of the outbox is backpressure from hop to hop. Each ack tells how many bytes wait in its
+// sender's outbox. A node gives up the quick pace while a peer has a window more than itself. Then
+// its own outbox grows, and so on up to the senders, whose Send fails.
 //
-//	a peer's outbox is a window fuller   heldPause    58 KB a second
-//	a peer has not acknowledged lately   fullPause    230 KB a second
+//	a peer's outbox is a window fuller   fullPause    230 KB a second
+//	a peer's Receive is far behind       fullPause
+//	a peer has not acknowledged lately   fullPause
 //	otherwise                            quickPause   1 MB a second
 //
-// A node that holds back still sends, and an ack counts for reportLasts only, so no member can stall the others.
+// No pace is slower, so no member can push the others below 200 packets a second. The outbox of a
+// member that forwards less overflows, and its peers get the messages from other members.
 //
-// Without a recent ack, the quick pace could fill a slow link, and the pings of the membership would wait behind the
-// batches. A digest waits in the same queue.
+// Without a recent ack, the quick pace could fill a slow link, and the pings of the membership
+// would wait behind the batches. A digest waits in the same queue.
 const (
-	window      = 64 << 10
-	reportLasts = time.Second
+	window = 64 << 10
 
 	quickFor         = 100 * time.Millisecond // after the acknowledged digest was sent
 	quickDigestPause = quickFor / 3
+
+	// Receive is far behind from longBacklog messages on. The rest of the backlog must take what is
+	// in the members' outboxes by then. The limit counts messages, which leaves more room for short
+	// ones: they take several times as many bytes in the backlog as in an outbox.
+	longBacklog = 8000
 )
 
 // pace is how quickly full packets leave the outbox.
@@ -28,40 +34,44 @@ type pace uint8
 const (
 	normalPace pace = iota
 	quickPace
-	heldPace
 )
 
 const (
 	quickPause = time.Millisecond
 	fullPause  = 5 * time.Millisecond
-	heldPause  = 4 * fullPause
 )
 
 // pause returns the time between two full packets.
 func (p pace) pause() time.Duration {
-	return [...]time.Duration{normalPace: fullPause, quickPace: quickPause, heldPace: heldPause}[p]
+	if p == quickPace {
+		return quickPause
+	}
+	return fullPause
+}
+
+// queuedForAck returns the length of the queue that an ack reports.
+func (c *core) queuedForAck() uint64 {
+	if c.unreceived >= longBacklog {
+		return 2 * maxBacklog // over a window more than any outbox holds
+	}
+	return uint64(c.outbox.waiting.all)
 }
 
 // setPace chooses the pace of the outbox, and asks for the acks that the next choice needs.
 func (c *core) setPace(now time.Time) {
 	o := &c.outbox
 	isBusy := o.waiting.all >= c.room && now.Sub(o.last) < max(fullPause, 2*o.pace.pause())
-	isQuick, isHeld := len(c.peers) > 0, false
+	isQuick := len(c.peers) > 0
 	for _, p := range c.peers {
-		isQuick = isQuick && now.Sub(p.confirmed) < quickFor
 		isFuller := p.queued > uint64(o.waiting.all)+window
-		isHeld = isHeld || (isFuller && now.Sub(p.acked) < reportLasts)
+		isQuick = isQuick && !isFuller && now.Sub(p.confirmed) < quickFor
 		mayAsk := p.hasPackage && p.unanswered == 0 && now.Sub(p.sent) >= quickDigestPause
 		if isBusy && mayAsk && c.isBehind(p) {
 			c.sendDigest(now, p, false)
 		}
 	}
-	switch {
-	case isHeld:
-		o.pace = heldPace
-	case isQuick:
+	o.pace = normalPace
+	if isQuick {
 		o.pace = quickPace
-	default:
-		o.pace = normalPace
 	}
 }

@@ -31,12 +31,10 @@ func TestPaceIsQuickWhileThePeersKeepUp(t *testing.T) {
 func TestPaceFollowsTheFullestPeer(t *testing.T) {
 	for name, row := range map[string]struct {
 		above uint64 // how many bytes more than this node the first peer has queued
-		later time.Duration
 		want  pace
 	}{
-		"a window":          {above: window, want: quickPace},
-		"more":              {above: window + 1, want: heldPace},
-		"a peer that froze": {above: window + 1, later: reportLasts, want: normalPace},
+		"a window": {above: window, want: quickPace},
+		"more":     {above: window + 1, want: normalPace},
 	} {
 		c, now := coreThatSent()
 		c.sendDigests(now)
@@ -46,7 +44,7 @@ func TestPaceFollowsTheFullestPeer(t *testing.T) {
 		ack := fullAck(c, c.peers[0])
 		ack.queued = uint64(c.outbox.waiting.all) + row.above
 		c.handleAck(now, ack)
-		c.setPace(now.Add(row.later))
+		c.setPace(now)
 		if c.outbox.pace != row.want {
 			t.Errorf("%s: a pause of %v, want %v", name, c.outbox.pace.pause(), row.want.pause())
 		}
@@ -68,6 +66,26 @@ func TestQuickPaceNeedsARecentAckOfEachPeer(t *testing.T) {
 	}
 	if !isQuick(now.Add(quickFor-1)) || isQuick(now.Add(quickFor)) {
 		t.Error("the quick pace does not end quickFor after the digests were sent")
+	}
+}
+
+func TestProcessThatWakesLateKeepsTheNormalPace(t *testing.T) {
+	for every, want := range map[time.Duration]uint64{
+		4 * time.Millisecond:   200,
+		100 * time.Millisecond: 200,
+		time.Second:            20, // a longer burst could overflow the peers
+	} {
+		c, now := coreThatSent()
+		for c.send(now, make([]byte, 900)) {
+		}
+		c.step(now)
+		before := c.outbox.taken()
+		for passed := every; passed <= time.Second; passed += every {
+			c.step(now.Add(passed))
+		}
+		if got := c.outbox.taken() - before; got != want {
+			t.Errorf("with a step every %v, %d packets have left in a second, want %d", every, got, want)
+		}
 	}
 }
 

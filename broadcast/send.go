@@ -67,6 +67,7 @@ func (b *Bus) readLost() {
 func (b *Bus) step() (time.Time, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.core.unreceived = len(b.backlog.records)
 	for _, s := range b.core.step(time.Now()) {
 		if b.writes.begin(s.write) {
 			go b.write(s)

@@ -145,3 +145,16 @@ func TestQueueThatOthersHaveFilledHasRoomForOwnMessages(t *testing.T) {
 		t.Errorf("%d bytes were accepted, want about %d", own, ownRoom)
 	}
 }
+
+func TestFullQueueRefusesAQuietSenderOnlyIfAPeerIsLoadedToo(t *testing.T) {
+	c, payload := coreAmong("me", "peer"), make([]byte, 1000)
+	for c.outbox.waiting.all < fullBacklog {
+		c.outbox.push(start, &record{made: start, payload: payload}, false)
+	}
+	for queued, want := range map[uint64]bool{busyBacklog: true, fullBacklog: false} {
+		c.peers[0].queued = queued
+		if got := c.send(start, payload); got != want {
+			t.Errorf("a peer has queued %d bytes: accepted is %v, want %v", queued, got, want)
+		}
+	}
+}
