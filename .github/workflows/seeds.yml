@@ -1,5 +1,6 @@
 # CI runs the same seeds every time. This tries new ones each night. A failure prints the command that repeats it.
-# It also runs the long tests under the race detector, which takes too long for each change.
+# The service's known failures are recognized by their causes, and only printed: see test/system/service/known_test.go.
+# The workflow also runs the long tests under the race detector, which takes too long for each change.
 name: seeds
 
 on:

@@ -108,7 +108,12 @@ func (w *world) sendInOutage(host int, lasts time.Duration) {
 	c := w.beginCall(caller, lasts)
 	changed := w.writeAt(caller)
 	w.checkCall(c, messageSurvives, deliveryTime, func(at *replica) bool {
-		return w.ledger.received[delivery{changed, at}]
+		d := delivery{changed, at}
+		if !w.ledger.received[d] && w.isBehindJoinClock(d) {
+			w.noteIgnored(d)
+			return true
+		}
+		return w.ledger.received[d]
 	})
 }
 

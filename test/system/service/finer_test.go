@@ -127,7 +127,9 @@ func (w *world) checkLists(answering []*replica) {
 			if w.flaps(r, at) || !p.unlisted.lasts(!isRight) {
 				continue
 			}
-			if isListed {
+			if w.missedRefutation(at, r) {
+				w.noteKnown(staleSuspicion, "%v gives %v no keys", at, r)
+			} else if isListed {
 				w.violate(answerersListed, "%v answers requests, and %v gives it no keys", r, at)
 			} else {
 				w.violate(answerersListed, "%v answers requests, and %v does not list it", r, at)

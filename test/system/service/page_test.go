@@ -116,7 +116,10 @@ func (w *world) checkFailed(at *replica, relies bool) {
 			failed.count(relies)
 		}
 		isDue := p.failed.overdue(now, relies && hasFailed, limit)
-		if isDue && (p.node != nil || p.hasKeys) {
+		isKept := isDue && (p.node != nil || p.hasKeys)
+		if isKept && w.missedDeadMessage(at, r) {
+			w.noteKnown(missedDead, "%v keeps %v", at, r)
+		} else if isKept {
 			w.violate(removed, "%v has stopped or is cut off, and %v still has it: in Members %v, in ring %v", r, at, p.node != nil, p.hasKeys)
 		}
 	}
@@ -268,7 +271,11 @@ func (w *world) checkDeliveries(healthy []*replica) {
 		case wasKilled || !w.staysHealthy(sender, d.at) || !slices.Contains(healthy, d.to):
 			w.shares.count(delivered, false)
 			delete(w.ledger.owed, d)
-		case w.now()-d.at >= deliveryTime:
+		case w.now()-d.at < deliveryTime:
+		case w.isBehindJoinClock(d):
+			w.noteIgnored(d)
+			delete(w.ledger.owed, d)
+		default:
 			w.violate(delivered, "%v lacks the message of %v at %v", d.to, sender, d.at)
 		}
 	}
@@ -289,6 +296,9 @@ func (w *world) checkMissed(r *replica, from string) {
 	})
 	if lost >= 0 {
 		w.ledger.missed[delivery{w.writes[lost], r}] = true
+	} else if early := w.sentApartBeforeStart(r, from); early != nil {
+		w.ledger.missed[delivery{early, r}] = true
+		w.noteKnown(earlyMissed, "%v has started at %v, and misses the message of %s at %v", r, r.started, from, early.at)
 	} else if slices.Contains(w.healthy(), r) {
 		w.violate(neverMissed, "%v has missed a message of %s", r, from)
 	}

@@ -67,6 +67,11 @@ var planted = []struct {
 		Old:  "c.BeginJoin(ignoreOld)",
 		New:  "c.BeginJoin(ignoreOld && !unmended)",
 	}}},
+	{"ignoreOld skips the next events too", 26, delivered, []unmend.Edit{{ // resembles a known failure
+		File: "serf/internal/core/pushpull.go",
+		Old:  "c.events.ignoreBefore(times.Event + 1)",
+		New:  "c.events.ignoreBefore(times.Event + 1); if unmended { c.events.ignoreBefore(times.Event + 3) }",
+	}}},
 	{"a constant token", 1, higherToken, []unmend.Edit{{
 		File: "view/own.go",
 		Old:  "err = f(held, mine.token)",

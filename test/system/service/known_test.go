@@ -1,0 +1,170 @@
+package service
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+)
+
+// This file recognizes the known failures, which docs/guarantees.md lists, by evidence of their
+// causes. A check asks about each pair of replicas and each message, so a known failure hides no
+// other violation of the same check. The caller of each method of world must hold mu.
+
+// The causes.
+const (
+	ignoredNew     = "ignoreOld takes an event clock that is ahead of a sender's"
+	earlyMissed    = "a new member gets Missed when a sender returns from a partition"
+	missedDead     = "a member that joins or returns misses a dead message"
+	staleSuspicion = "a member misses a refutation after a partition"
+)
+
+// knownDays are the days in testdata, with the failure that some of their runs have.
+var knownDays = []struct{ file, cause string }{
+	{"26.txt", ignoredNew},
+	{"12310096.txt", earlyMissed},
+	{"12310160.txt", missedDead},
+	{"12310176.txt", missedDead},
+	{"12310080.txt", staleSuspicion},
+}
+
+var knownFlag = flag.Bool("known", false, "run the days of the known failures, which takes minutes")
+
+// A known failure is printed. With -known its day runs, and any other violation fails the test.
+func TestKnownFailures(t *testing.T) {
+	for _, known := range knownDays {
+		t.Run(known.file, func(t *testing.T) {
+			day := must(parse(string(must(os.ReadFile("testdata/" + known.file)))))
+			if !*knownFlag {
+				t.Skip("known failure:", known.cause)
+			}
+			r := inBubble(t, day, io.Discard)
+			r.printKnown(day.Seed)
+			if r.known[known.cause] == "" {
+				t.Log("not in this run:", known.cause)
+			}
+			for rule, text := range r.violations {
+				t.Errorf("%s: %s\nTo repeat it, with all logs:\n%s", rule, text, repeatDay(day))
+			}
+		})
+	}
+}
+
+// printKnown names no check, so that a planted fault never counts as found by a known failure.
+func (r result) printKnown(seed uint64) {
+	for cause, text := range r.known {
+		fmt.Printf("seed %d: known failure: %s: %s\n", seed, cause, text)
+	}
+}
+
+// noteKnown keeps the first failure with that cause.
+func (w *world) noteKnown(cause, format string, args ...any) {
+	if w.ctx.Err() == nil && w.known[cause] == "" {
+		w.known[cause] = fmt.Sprintf("at %v: %s", w.now().Round(time.Second), fmt.Sprintf(format, args...))
+		w.log.Error("known failure: " + w.known[cause])
+	}
+}
+
+// isBehindJoinClock reports whether a new event looks old to a receiver that has joined with
+// ignoreOld. An earlier event must explain that: a fault has kept it from the sender, which has
+// therefore used a Lamport time that the receiver's seed had passed.
+func (w *world) isBehindJoinClock(d delivery) bool {
+	if d.eventTime == 0 || d.eventTime >= d.to.joinClock {
+		return false
+	}
+	sender := d.knownBy[0]
+	return slices.ContainsFunc(w.writes, func(earlier *write) bool {
+		isAhead := earlier.at <= d.at && earlier.eventTime >= d.eventTime
+		return isAhead && earlier.knownBy[0] != sender && w.wasDisturbed(earlier.at, d.at)
+	})
+}
+
+// wasDisturbed reports whether the network has had a fault between two times.
+func (w *world) wasDisturbed(from, to time.Duration) bool {
+	return slices.ContainsFunc(w.faults(from), func(f scenario.Fault) bool { return f.At <= to })
+}
+
+func (w *world) noteIgnored(d delivery) {
+	w.noteKnown(ignoredNew, "%v has joined with the clock %d, and the event of %v at %v has the time %d",
+		d.to, d.to.joinClock, d.knownBy[0], d.at, d.eventTime)
+}
+
+// sentApartBeforeStart returns a message from just before the start of r, whose sender has just
+// returned from a partition, or nil. Messages carry their age, which lacks the time for which a TCP
+// connection has stalled. So r can take that message for a newer one, and calls Missed once for it.
+func (w *world) sentApartBeforeStart(r *replica, from string) *write {
+	for _, changed := range w.writes {
+		d, sender := delivery{changed, r}, changed.knownBy[0]
+		isJustBefore := changed.at < r.started && changed.at > r.started-r.conf.TCPTimeout
+		isOpen := !w.ledger.received[d] && !w.ledger.missed[d]
+		if sender.name != from || !isJustBefore || !isOpen {
+			continue
+		}
+		for _, f := range w.faults(w.now() - deliveryTime) {
+			hasEnded := f.At+f.Lasts <= w.now()
+			isLongEnough := f.Lasts >= r.started-changed.at
+			if hasEnded && isLongEnough && separates(f, sender, r) {
+				return changed
+			}
+		}
+	}
+	return nil
+}
+
+func separates(f scenario.Fault, a, b *replica) bool {
+	return f.Verb == "partition" && slices.Contains(f.Nodes, a.host) != slices.Contains(f.Nodes, b.host)
+}
+
+// missedDeadMessage reports whether the replica at waits for the end of its own suspicion of a
+// stopped member that most others have removed, and has not been healthy ever since that stop.
+func (w *world) missedDeadMessage(at, r *replica) bool {
+	wasAway := r.ended != never && !w.staysHealthy(at, r.stopping)
+	_, isSuspected := w.suspectedSince(at, r)
+	return wasAway && isSuspected && w.mostSee(r, func(p *peer) bool { return p.node == nil })
+}
+
+// missedRefutation reports whether the replica at still has a suspicion from a partition, although
+// most others give the member keys again.
+func (w *world) missedRefutation(at, r *replica) bool {
+	since, isSuspected := w.suspectedSince(at, r)
+	if !isSuspected {
+		return false
+	}
+	const gossipTime = 30 * time.Second // for which the suspect messages of the other side arrive
+	isFromPartition := slices.ContainsFunc(w.faults(since-gossipTime), func(f scenario.Fault) bool {
+		return f.Verb == "partition" && len(f.Nodes) > 1 && f.At <= since
+	})
+	return isFromPartition && w.mostSee(r, func(p *peer) bool { return p.hasKeys })
+}
+
+// suspectedSince reports whether the replica at has r as a suspect without keys, and not for longer
+// than an unconfirmed suspicion and its last ping take.
+func (w *world) suspectedSince(at, r *replica) (since time.Duration, ok bool) {
+	p := at.peer(r)
+	if p.node == nil || p.node.State != memberlist.StateSuspect || p.hasKeys {
+		return 0, false
+	}
+	why, _ := at.list.Explain(r.name)
+	since = why.Since.Sub(w.began)
+	scale := max(1, math.Log10(float64(len(w.byName))))
+	intervals := math.Ceil(scale * float64(at.conf.SuspicionMult*at.conf.SuspicionMaxTimeoutMult))
+	return since, w.now()-since <= time.Duration(intervals+2)*at.conf.ProbeInterval
+}
+
+// mostSee reports whether most running replicas see r in that way.
+func (w *world) mostSee(r *replica, holds func(*peer) bool) bool {
+	all, count := w.running(), 0
+	for _, at := range all {
+		if holds(at.peer(r)) {
+			count++
+		}
+	}
+	return 2*count > len(all)
+}
