@@ -21,6 +21,7 @@ import (
 // The causes.
 const (
 	ignoredNew     = "ignoreOld takes an event clock that is ahead of a sender's"
+	gossipMissed   = "gossip skips a member that is not yet verified, and the next push/pull is over 30 s away"
 	earlyMissed    = "a new member gets Missed when a sender returns from a partition"
 	missedDead     = "a member that joins or returns misses a dead message"
 	staleSuspicion = "a member misses a refutation after a partition"
@@ -29,6 +30,7 @@ const (
 // knownDays are the days in testdata, with the failure that some of their runs have.
 var knownDays = []struct{ file, cause string }{
 	{"26.txt", ignoredNew},
+	{"179878492900008.txt", gossipMissed},
 	{"12310096.txt", earlyMissed},
 	{"12310160.txt", missedDead},
 	{"12310176.txt", missedDead},
@@ -74,26 +76,48 @@ func (w *world) noteKnown(cause, format string, args ...any) {
 
 // isBehindJoinClock reports whether a new event looks old to a receiver that has joined with
 // ignoreOld. An earlier event must explain that: a fault has kept it from the sender, which has
-// therefore used a Lamport time that the receiver's seed had passed.
+// therefore used the same Lamport time.
 func (w *world) isBehindJoinClock(d delivery) bool {
 	if d.eventTime == 0 || d.eventTime >= d.to.joinClock {
 		return false
 	}
 	sender := d.knownBy[0]
 	return slices.ContainsFunc(w.writes, func(earlier *write) bool {
-		isAhead := earlier.at <= d.at && earlier.eventTime >= d.eventTime
-		return isAhead && earlier.knownBy[0] != sender && w.wasDisturbed(earlier.at, d.at)
+		other := earlier.knownBy[0]
+		if earlier.eventTime != d.eventTime || earlier.at > d.at || other == sender {
+			return false
+		}
+		return slices.ContainsFunc(w.faults(earlier.at), func(f scenario.Fault) bool {
+			hitsEither := w.hits(f, other.host) || w.hits(f, sender.host)
+			return hitsEither && f.At <= earlier.at
+		})
 	})
-}
-
-// wasDisturbed reports whether the network has had a fault between two times.
-func (w *world) wasDisturbed(from, to time.Duration) bool {
-	return slices.ContainsFunc(w.faults(from), func(f scenario.Fault) bool { return f.At <= to })
 }
 
 func (w *world) noteIgnored(d delivery) {
 	w.noteKnown(ignoredNew, "%v has joined with the clock %d, and the event of %v at %v has the time %d",
 		d.to, d.to.joinClock, d.knownBy[0], d.at, d.eventTime)
+}
+
+// awaitsPushPull reports whether an event has reached all healthy replicas but one that had just
+// joined, and whose regular push/pull can still bring it. For ten probe intervals, a new member gets
+// gossip only from those whose pings it has answered. That rarely fails, so a second event in a day
+// is a violation.
+func (w *world) awaitsPushPull(d delivery) bool {
+	isSecond := w.ledger.late != delivery{} && w.ledger.late != d
+	wasNew := d.at-d.to.joined <= 10*d.to.conf.ProbeInterval
+	if d.eventTime == 0 || d.eventTime < d.to.joinClock || !wasNew || isSecond {
+		return false
+	}
+	for other := range w.ledger.owed {
+		if other.write == d.write && other != d {
+			return false
+		}
+	}
+	// Each doubling beyond 32 members adds an interval. A new member's first round has no events.
+	doublings := math.Ceil(math.Log2(float64(len(w.byName)) / 32))
+	pause := time.Duration(1+max(0, doublings)) * d.to.conf.PushPullInterval
+	return d.spread && pause > deliveryTime && w.now()-d.at < pause+d.to.conf.PushPullInterval
 }
 
 // sentApartBeforeStart returns a message from just before the start of r, whose sender has just
