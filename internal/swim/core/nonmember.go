@@ -133,7 +133,8 @@ func (c *Core) answeredUs(m *member) {
 	}
 	c.setUnheard(m, false)
 	c.gate.NewcomerAnswered()
-	if !m.Gone() && c.gossip.Len() > 0 {
+	mayHaveBroadcasts := c.p.UserGossip && !c.pacer.UserIsEmpty()
+	if !m.Gone() && (c.gossip.Len() > 0 || mayHaveBroadcasts) {
 		c.fx.Begin(&m.Record().Node)
 		c.fill()
 	}
