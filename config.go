@@ -194,10 +194,10 @@ type Config struct {
 	//
 	//	interval = PushPullInterval × (1 + ⌈log2(n/32)⌉)    for n > 32
 	//
-	// A shorter interval repairs missed gossip sooner. The bandwidth grows with the size of
+	// A shorter interval spreads the user state sooner. The bandwidth grows with the size of
 	// Delegate.LocalState. It grows with n only up to 32 nodes, or with members of hashicorp/memberlist, because
-	// larger member lists are synced by sending only their differences. With more than 1,000 nodes, or
-	// while members keep changing, this anti-entropy sync also runs three times in each PushPullInterval,
+	// larger member lists are synced by sending only their differences. When probes show that two
+	// lists differ, and while members keep changing, there are further anti-entropy syncs
 	// without the user state. Create decides whether there are exchanges at all; the interval is read
 	// live.
 	PushPullInterval time.Duration
@@ -422,6 +422,9 @@ type ConfigAdditions struct {
 	// that while no node answers there. Each pause also varies by up to a half at random. Zero
 	// means 30 s. A negative value switches the search off; then only Join brings back
 	// members that have been lost for longer than GossipToTheDeadTime. Read live.
+	//
+	// A node that is alone because several members have fallen silent also pings one of them
+	// in each ProbeInterval, in place of its probe, up to 600 times.
 	HealInterval time.Duration
 
 	// HealTimeout is how long a node looks for a failed member, and how long it tries the

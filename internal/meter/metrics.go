@@ -71,6 +71,8 @@ var (
 		"The state that this node sends in a push/pull: the Delegate's LocalState, and the member list, unless only differences are sent.")
 	SyncDifferences = define(Sample, "sync.differences", "members",
 		"Differences between two member lists, for each anti-entropy sync that this node began. 0: they were equal.")
+	SyncRepairs = define(Counter, "sync.repairs", "comparisons",
+		"Anti-entropy syncs that this node began because the checksums in probes showed that member lists differ.")
 	SyncWhole = define(Counter, "sync.whole", "comparisons",
 		"Anti-entropy syncs that this node began and that fell back to whole lists: these differed too much, or the other member cannot compare.")
 	SizeRemote = define(Sample, "size.remote", "bytes",

@@ -96,11 +96,19 @@ var experiments = []experiment{
 	{"capped suspicion", "one of 500 falls silent: all know after, s", 500, 2, nil, untilGone((*Cluster).crash, 1)},
 	{"reminders", "60 % loss among 64: false reports of a death", 64, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
 	{"passing on", "30 of 90 fall silent: runs that need more than 12 s until all know, %", 90, 40, nil, slowerThan(12, untilGone((*Cluster).crash, 30))},
+	{"checksums", "one of 32 is cut off for 1 s while another is killed: all know after, s", 32, 10, nil, untilGone(killUnnoticed, 1)},
 }
 
 func noStreamPings(p *swim.Params) { p.StreamPings = false }
 func noGossip(p *swim.Params)      { p.GossipNodes, p.PushPullInterval = 0, 0 }
 func onlyGossip(p *swim.Params)    { p.ProbeInterval, p.PushPullInterval = 0, 0 }
+
+// killUnnoticed kills n while another node is cut off for a second.
+func killUnnoticed(c *Cluster, n *Node) {
+	c.Net.Partition(1, c.liveAfter(n).i)
+	c.After(time.Second, c.Net.Heal)
+	c.kill(n)
+}
 
 // A trouble lets a cluster run with a fault.
 type trouble func(*Cluster)

@@ -119,7 +119,7 @@ func TestSimCheckerNotices(t *testing.T) {
 				c.sendDatagram(n, &swim.Datagram{}, [][]byte{{byte(wire.TypeUser)}, suspect.Append(nil)})
 			}
 		}, "time of"},
-		{"another cluster", func(c *Cluster, n *Node) { record(n).DCur = 1 }, "of another cluster"},
+		{"another cluster", func(c *Cluster, n *Node) { n.cluster = 1 }, "of another cluster"},
 		{"a healthy member is reported dead", func(c *Cluster, n *Node) {
 			c.Run(joinTime)
 			c.checkDeath(new(Case), n, c.Nodes[1], record(n))

@@ -10,8 +10,8 @@ import (
 )
 
 // A seed that has run for a while takes newcomers for unheard, and gives them no last look. So it reports
-// a killed one only after the shortest suspicion, although the wires are there and all others know at once.
-func TestOldMemberReportsAKilledNewcomerAfterASuspicion(t *testing.T) {
+// a killed one only after a repair of its list, although the wires are there and all others know at once.
+func TestOldMemberReportsAKilledNewcomerLater(t *testing.T) {
 	const nodes, killed = 60, 8
 	// untilKnown returns how long the seed and the others need to report newcomers that are killed at this age.
 	untilKnown := func(age time.Duration, off ...string) (seed, others time.Duration) {
@@ -46,8 +46,11 @@ func TestOldMemberReportsAKilledNewcomerAfterASuspicion(t *testing.T) {
 	}
 	lan := swim.LAN()
 	_, shortest, _ := lan.SuspicionTimes(nodes)
-	if seed, others := untilKnown(5 * time.Second); seed < shortest || seed > shortest+time.Second || others > time.Second {
-		t.Errorf("killed after 5 s: the seed knows after %v, the others after %v; a suspicion lasts %v", seed, others, shortest)
+	if seed, others := untilKnown(5 * time.Second); seed > 5*time.Second || others > time.Second {
+		t.Errorf("killed after 5 s: the seed knows after %v, the others after %v", seed, others)
+	}
+	if seed, others := untilKnown(5*time.Second, "checksums"); seed < shortest || seed > shortest+time.Second || others > time.Second {
+		t.Errorf("killed after 5 s, without checksums: the seed knows after %v, the others after %v; a suspicion lasts %v", seed, others, shortest)
 	}
 	if seed, _ := untilKnown(5*time.Second, "unheard members"); seed > time.Second {
 		t.Errorf("killed after 5 s, and no member is unheard: the seed knows after %v", seed)

@@ -34,6 +34,7 @@ const (
 	MechCap                                   // a confirmed suspicion lasts no longer than among 100 members
 	MechRemind                                // a suspect that few accuse is pinged, in case its refutation was lost
 	MechPassOn                                // while many fail, each node tells the next one its accusations and verdicts
+	MechChecksum                              // probes show that member lists differ, and a missed death is checked at once
 
 	MechAll = 1<<iota - 1
 )
@@ -68,6 +69,7 @@ func Mechanisms() []string {
 		"capped suspicion",
 		"reminders",
 		"passing on",
+		"checksums",
 	}
 }
 

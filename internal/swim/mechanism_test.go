@@ -33,6 +33,7 @@ func TestEveryMechanismHasALine(t *testing.T) {
 		"capped suspicion":    MechCap,
 		"reminders":           MechRemind,
 		"passing on":          MechPassOn,
+		"checksums":           MechChecksum,
 	}
 	var all Mechanism
 	for i, name := range Mechanisms() {

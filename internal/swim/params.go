@@ -98,7 +98,7 @@ const (
 	// Up to FewMembers, tables are sent whole in each PushPullInterval, and gossip has no rules for load.
 	FewMembers = 32
 
-	// Above ManyMembers there are extra push/pulls, referrals, and the rules for a mass start.
+	// Above ManyMembers there are referrals, and the rules for a mass start.
 	ManyMembers = 1000
 )
 

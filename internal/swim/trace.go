@@ -105,6 +105,8 @@ const (
 	TraceLossEnded
 	// This node, named Node, refuted the leave message that it had sent before its restart.
 	TraceRejoined
+	// This node compares lists with Node, because the checksums in probes keep differing.
+	TraceRepair
 )
 
 // Violation is an invariant of the core that does not hold.

@@ -11,11 +11,12 @@ func fullMessages() []message {
 	name, addr := []byte("node-a.example"), []byte{192, 0, 2, 7}
 	vsn := []byte{1, 5, 2, 0, 0, 0}
 	return []message{
-		&Ping{70000, name, addr, 7946, name, nil, false, false, nil},
-		&Ping{70000, name, addr, 7946, name, nil, true, true, nil},
+		&Ping{70000, name, addr, 7946, name, nil, false, false, nil, 0},
+		&Ping{70000, name, addr, 7946, name, nil, false, false, nil, 1 << 31},
+		&Ping{70000, name, addr, 7946, name, nil, true, true, nil, 7},
 		&IndirectPing{70000, addr, 7946, name, true, addr, 7946, name},
 		&Ack{SeqNo: 70000, Payload: []byte("payload")},
-		&Ack{SeqNo: 70000, Left: true, Unknown: true, Alive: name},
+		&Ack{SeqNo: 70000, Left: true, Unknown: true, Alive: name, Difference: 127},
 		&Nack{70000},
 		&Suspect{300, name, name, false},
 		&Suspect{300, name, name, true},

@@ -68,19 +68,26 @@ func (c cursor) bytes() ([]byte, cursor) {
 }
 
 func (m *Ping) decodeCanonical(b []byte) (rest []byte, ok bool) {
-	c := cursor{b: b}
-	m.Want, m.Loss, m.Ask, m.Bare = nil, nil, false, false
-	m.Node, c = c.key("\x85\xa4Node").bytes()
+	c := cursor{b: b}.key("\x85")
+	hasChecksum := c.lost
+	if hasChecksum {
+		c = cursor{b: b}.key("\x86")
+	}
+	m.Want, m.Loss, m.Ask, m.Bare, m.Checksum = nil, nil, false, false, 0
+	m.Node, c = c.key("\xa4Node").bytes()
 	m.SeqNo, c = c.key("\xa5SeqNo").uint32()
 	m.SourceAddr, c = c.key("\xaaSourceAddr").bytes()
 	m.SourceNode, c = c.key("\xaaSourceNode").bytes()
 	m.SourcePort, c = c.key("\xaaSourcePort").uint16()
+	if hasChecksum {
+		m.Checksum, c = c.key("\xa1V").uint32()
+	}
 	return c.b, !c.lost
 }
 
 func (m *Ack) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	c := cursor{b: b}
-	m.Left, m.Unknown, m.Got, m.Alive = false, false, nil, nil
+	m.Left, m.Unknown, m.Got, m.Alive, m.Difference = false, false, nil, nil, 0
 	m.Payload, c = c.key("\x82\xa7Payload").bytes()
 	m.SeqNo, c = c.key("\xa5SeqNo").uint32()
 	return c.b, !c.lost

@@ -5,9 +5,9 @@ import "slices"
 // Field names in the order of the protocol: a struct that arrives as an array has its
 // values in this order. The order of the fields in message.go does not matter.
 var (
-	pingFields         = []string{"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Want", "Ask", "Bare", "Loss"}
+	pingFields         = []string{"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Want", "Ask", "Bare", "Loss", "V"}
 	indirectPingFields = []string{"SeqNo", "Target", "Port", "Node", "Nack", "SourceAddr", "SourcePort", "SourceNode"}
-	ackFields          = []string{"SeqNo", "Payload", "Left", "Got", "Alive", "Unknown"}
+	ackFields          = []string{"SeqNo", "Payload", "Left", "Got", "Alive", "Unknown", "V"}
 	nackFields         = []string{"SeqNo"}
 	suspectFields      = []string{"Incarnation", "Node", "From", "Ended"}
 	deadFields         = []string{"Incarnation", "Node", "From", "Sig", "Ended"}
@@ -21,9 +21,10 @@ var (
 
 // These types tell decodeStruct how to read a field where its own type does not.
 type (
-	text          []byte // a string
-	extension     []byte // bytes that v0.7.0 does not know
-	extensionFlag bool   // a boolean that v0.7.0 does not know
+	text            []byte // a string
+	extension       []byte // bytes that v0.7.0 does not know
+	extensionFlag   bool   // a boolean that v0.7.0 does not know
+	extensionNumber uint32 // a number that v0.7.0 does not know
 )
 
 // decodeStruct reads a struct in any form. into has a pointer for each of the fields, in their order.
@@ -54,6 +55,10 @@ func decodeStruct(b []byte, message string, fields []string, into ...any) (rest 
 			if !d.skipExtension() {
 				*v = d.bytes()
 			}
+		case *extensionNumber:
+			if !d.skipExtension() {
+				*v = extensionNumber(d.uint32())
+			}
 		case *extensionFlag:
 			*v = extensionFlag(!d.skipExtension() && d.bool())
 		}
@@ -66,7 +71,7 @@ func (m *Ping) Decode(b []byte) (rest []byte, err error) {
 		return rest, nil
 	}
 	*m = Ping{}
-	return decodeStruct(b, "ping", pingFields, &m.SeqNo, (*text)(&m.Node), &m.SourceAddr, &m.SourcePort, (*text)(&m.SourceNode), (*extension)(&m.Want), (*extensionFlag)(&m.Ask), (*extensionFlag)(&m.Bare), (*extension)(&m.Loss))
+	return decodeStruct(b, "ping", pingFields, &m.SeqNo, (*text)(&m.Node), &m.SourceAddr, &m.SourcePort, (*text)(&m.SourceNode), (*extension)(&m.Want), (*extensionFlag)(&m.Ask), (*extensionFlag)(&m.Bare), (*extension)(&m.Loss), (*extensionNumber)(&m.Checksum))
 }
 
 func (m *IndirectPing) Decode(b []byte) (rest []byte, err error) {
@@ -79,7 +84,7 @@ func (m *Ack) Decode(b []byte) (rest []byte, err error) {
 		return rest, nil
 	}
 	*m = Ack{}
-	return decodeStruct(b, "ack", ackFields, &m.SeqNo, &m.Payload, &m.Left, (*extension)(&m.Got), (*extension)(&m.Alive), (*extensionFlag)(&m.Unknown))
+	return decodeStruct(b, "ack", ackFields, &m.SeqNo, &m.Payload, &m.Left, (*extension)(&m.Got), (*extension)(&m.Alive), (*extensionFlag)(&m.Unknown), (*extensionNumber)(&m.Difference))
 }
 
 func (m *Nack) Decode(b []byte) (rest []byte, err error) {

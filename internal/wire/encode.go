@@ -23,6 +23,10 @@ func (m Ping) Append(dst []byte) []byte {
 	dst = appendString(append(dst, "\xa4Node"...), m.Node)
 	dst = appendUint(append(dst, "\xa5SeqNo"...), m.SeqNo)
 	dst = appendSource(dst, m.SourceAddr, m.SourcePort, m.SourceNode)
+	if m.Checksum != 0 {
+		dst[header]++
+		dst = appendUint(append(dst, "\xa1V"...), m.Checksum)
+	}
 	if len(m.Want) > 0 {
 		dst = appendBytes(append(dst, "\xa4Want"...), m.Want)
 	}
@@ -60,6 +64,10 @@ func (m Ack) Append(dst []byte) []byte {
 	if m.Unknown {
 		dst[fields]++
 		dst = appendBool(append(dst, "\xa7Unknown"...), true)
+	}
+	if m.Difference != 0 {
+		dst[fields]++
+		dst = appendUint(append(dst, "\xa1V"...), m.Difference)
 	}
 	return dst
 }

@@ -300,6 +300,9 @@ func wantFields(t *testing.T, m message, want meaning) {
 			n, isNumber := want[name].(json.Number)
 			b, err := json.Marshal(value)
 			ok = isNumber && err == nil && string(b) == n.String()
+			if name == "Checksum" || name == "Difference" { // v0.7.0 never sends them
+				ok = value == uint32(0)
+			}
 		}
 		if !ok {
 			t.Errorf("%T: %s = %v, want %v", m, name, value, want)

@@ -75,6 +75,7 @@ type Ping struct {
 	Ask        bool   // the sender wants Ack.Alive; omitted when false; v0.7.0 does not know it
 	Bare       bool   // the sender has no use for Ack.Payload; omitted and ignored like Ask
 	Loss       []byte // a LossReport; omitted and ignored like Want
+	Checksum   uint32 // of the sender's member list, under the key "V"; omitted when zero; ignored like Want
 }
 
 // IndirectPing asks the receiver to ping Target for the sender.
@@ -97,6 +98,10 @@ type Ack struct {
 	Unknown bool   // the sender has no member with the name in Ping.SourceNode; omitted and ignored like Left
 	Got     []byte // the answer to Ping.Want; omitted when empty
 	Alive   []byte // the answer to Ping.Ask: the body of the sender's Alive; omitted when empty
+
+	// Difference says how the sender's checksum differs from Ping.Checksum. Its key is "V". It is
+	// omitted when zero.
+	Difference uint32
 }
 
 // Nack tells the sender of an IndirectPing that no ack arrived in time.

@@ -22,6 +22,7 @@ type oraclePing struct {
 	Ask        bool   `codec:",omitempty"`
 	Bare       bool   `codec:",omitempty"`
 	Loss       []byte `codec:",omitempty"`
+	Checksum   uint32 `codec:"V,omitempty"`
 }
 
 type oracleIndirectPing struct {
@@ -36,12 +37,13 @@ type oracleIndirectPing struct {
 }
 
 type oracleAck struct {
-	SeqNo   uint32
-	Payload []byte
-	Left    bool   `codec:",omitempty"`
-	Unknown bool   `codec:",omitempty"`
-	Got     []byte `codec:",omitempty"`
-	Alive   []byte `codec:",omitempty"`
+	SeqNo      uint32
+	Payload    []byte
+	Left       bool   `codec:",omitempty"`
+	Unknown    bool   `codec:",omitempty"`
+	Got        []byte `codec:",omitempty"`
+	Alive      []byte `codec:",omitempty"`
+	Difference uint32 `codec:"V,omitempty"`
 }
 
 type oracleNack struct{ SeqNo uint32 }
@@ -135,12 +137,13 @@ func oracleDecode(v any, b []byte) (rest []byte, err error) {
 	isArray := len(b) > 0 && (b[0]&0xf0 == fixArray || b[0] == array16 || b[0] == array32) // see decoder.extension
 	if a, ok := v.(*oracleAck); ok && isArray {
 		v = (*struct {
-			SeqNo   uint32
-			Payload []byte
-			Left    bool
-			Unknown bool   `codec:"-"`
-			Got     []byte `codec:"-"`
-			Alive   []byte `codec:"-"`
+			SeqNo      uint32
+			Payload    []byte
+			Left       bool
+			Unknown    bool   `codec:"-"`
+			Got        []byte `codec:"-"`
+			Alive      []byte `codec:"-"`
+			Difference uint32 `codec:"-"`
 		})(a)
 	}
 	if d, ok := v.(*oracleAccusation); ok && isArray {
@@ -162,6 +165,7 @@ func oracleDecode(v any, b []byte) (rest []byte, err error) {
 			Ask        bool   `codec:"-"`
 			Bare       bool   `codec:"-"`
 			Loss       []byte `codec:"-"`
+			Checksum   uint32 `codec:"-"`
 		})(p)
 	}
 	if h, ok := v.(*oraclePushPull); ok && isArray {

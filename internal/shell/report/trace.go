@@ -85,6 +85,8 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 		r.Meter.Report(meter.Withheld, 1)
 	case swim.TraceSpared:
 		r.Log.Write(logs.Spared, e.Node)
+	case swim.TraceRepair:
+		r.Meter.Report(meter.SyncRepairs, 1)
 	case swim.TraceHeld:
 		r.Meter.Report(meter.Held, 1)
 		r.Log.Write(logs.Held, e.Node, e.D)

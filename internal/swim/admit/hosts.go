@@ -150,16 +150,11 @@ func (g *Gate) MayReadNonMember(now time.Time) bool {
 // ReadsNonMember notes that it does.
 func (g *Gate) ReadsNonMember(now time.Time) {
 	h := &g.hosts
-	if !g.MetNonMembers(now) {
+	if now.Sub(h.askAgain) >= g.p.PushPullInterval {
 		h.askPause = 0
 	}
 	h.askPause = min(max(2*h.askPause, firstAskPause), g.p.PushPullInterval)
 	h.askAgain = now.Add(h.askPause)
-}
-
-// MetNonMembers reports whether this node has read the table of a non-member lately.
-func (g *Gate) MetNonMembers(now time.Time) bool {
-	return now.Sub(g.hosts.askAgain) < g.p.PushPullInterval
 }
 
 // firstAskPause is the time between the first two tables of non-members that a node reads. Each further

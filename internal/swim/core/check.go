@@ -40,8 +40,8 @@ type checker struct {
 	broken swim.Violations
 
 	// Numbers of members: suspect, being probed, with a last look, and hidden from users.
-	suspicions, probed, looks, hidden int
-	departures, formers               int // members that leave, and names that have moved
+	suspicions, deathChecks, probed, looks, hidden int
+	departures, formers                            int // members that leave, and names that have moved
 }
 
 // self checks what the core believes about its own node.
@@ -103,6 +103,9 @@ func (k *checker) members() {
 func (k *checker) suspicion(m *member, sp *suspicion) {
 	c := k.c
 	k.suspicions++
+	if sp.check != nil {
+		k.deathChecks++
+	}
 	if !sp.timer.Scheduled() || sp.timer.Value != any(m) {
 		k.broken.Add("the suspicion of %q has no deadline of its own", m.Name())
 	}
@@ -208,7 +211,7 @@ func (k *checker) deadlines() {
 			reasons++
 		}
 	}
-	reasons += len(c.alarms.active)
+	reasons += len(c.alarms.active) + k.deathChecks
 	reasons += len(c.heartbeats) + len(c.inquiries)
 	held := 0
 	for _, name := range c.damping.Held() {
@@ -239,7 +242,7 @@ func (k *checker) bounds() {
 	if c.Queued() > c.table.Len() {
 		k.broken.Add("%d messages queued about %d members", c.Queued(), c.table.Len())
 	}
-	if len(c.dials) > w.probes+w.looks+w.departures+len(c.alarms.active)+c.loss.Len()+maxStreams {
+	if len(c.dials) > w.probes+w.looks+k.deathChecks+w.departures+len(c.alarms.active)+c.loss.Len()+maxStreams {
 		k.broken.Add("%d streams for %d probes and %d last looks", len(c.dials), w.probes, w.looks)
 	}
 	if len(c.claims) > maxClaims {

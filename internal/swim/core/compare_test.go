@@ -206,6 +206,22 @@ func TestComparisonTellsOfTheDeadAndTheLeft(t *testing.T) {
 	})
 }
 
+// The other node has missed a death from before this node's start.
+func TestComparisonBringsNoDeadMemberToANewNode(t *testing.T) {
+	seed, late, joiner := newViewer(1, 8), newViewer(2, 8), newViewer(0, 1)
+	seed.lose("m5", swim.Dead)
+	var states []wire.NodeState
+	for _, e := range seed.AppendEntries(nil) {
+		states = append(states, e.Wire(new(swim.Versions)))
+	}
+	origin, _ := joiner.BeginMerge(netip.Addr{}, true, nil, len(states))
+	joiner.Merge(joiner.now, origin, states)
+	compare(t, late, joiner)
+	if !joiner.Member("m5").Gone() || late.Member("m5").State != swim.Suspect {
+		t.Errorf("the new node has %+v, the other one %+v", joiner.Member("m5"), late.Member("m5"))
+	}
+}
+
 func TestComparisonDoesNotBringBackTheReaped(t *testing.T) {
 	bothWays(t, func(t *testing.T, a, b *viewer, talk func()) {
 		a.lose("m5", swim.Dead)
@@ -389,19 +405,15 @@ func TestRoundsOfPushPull(t *testing.T) {
 	}
 	// The first round comes after 30 to 60 s. The pause is 30 s at 32 members, 180 s at 1,000, and 210 s at 2,000.
 	for what, c := range map[string]struct {
-		members            int
-		end                Comparison
-		tables, regular    int
-		extraFrom, extraTo int
+		members         int
+		tables, regular int
 	}{
-		"a small table is sent whole":          {32, equal, 119, 0, 0, 0},
-		"up to 1,000 there are no more rounds": {1000, equal, 0, 20, 0, 0},
-		"beyond that one every 10 s":           {2000, equal, 0, 17, 340, 410},
-		"a lasting difference makes them rare": {2000, Comparison{Ended: swim.Settled, Differences: 350}, 0, 17, 30, 40},
-		"none follows whole tables":            {2000, Comparison{Ended: swim.TooDifferent}, 0, 17, 0, 0},
+		"a small table is sent whole": {32, 119, 0},
+		"a large one is compared":     {1000, 0, 20},
+		"no size has extra rounds":    {2000, 0, 17},
 	} {
-		got := count(newViewer(0, c.members).roundsOf(time.Hour, c.end))
-		if got[0] != c.tables || got[1] != c.regular || got[2] < c.extraFrom || got[2] > c.extraTo {
+		got := count(newViewer(0, c.members).roundsOf(time.Hour, equal))
+		if got != [3]int{c.tables, c.regular, 0} {
 			t.Errorf("%s: whole, regular and extra rounds %v", what, got)
 		}
 	}
@@ -410,8 +422,15 @@ func TestRoundsOfPushPull(t *testing.T) {
 	if got := v.roundsOf(time.Hour, Comparison{Ended: swim.WholeTable}); got != "CCCTTTCTTTCTTTCTT" {
 		t.Errorf("among members that answer with tables: %s", got)
 	}
-	if got := v.roundsOf(450*time.Second, equal); got[:4] != "TCxx" {
+	if got := v.roundsOf(450*time.Second, equal); got != "TC" {
 		t.Errorf("after their upgrade: %s", got)
+	}
+
+	v = newViewer(0, 1000)
+	v.roundsOf(61*time.Second, equal)
+	v.hurry(v.now, reconcile.Steady)
+	if got := v.roundsOf(100*time.Second, Comparison{Ended: swim.TooDifferent}); got != "x" {
+		t.Errorf("after an extra round with whole tables: %s", got)
 	}
 
 	v = newViewer(0, 1000)
@@ -489,7 +508,7 @@ func TestJoiningALargeClusterIsSilent(t *testing.T) {
 		if v.Queued() != want || v.table.Live() != members {
 			t.Errorf("%d of %d members, updates about %d", v.table.Live(), members, v.Queued())
 		}
-		if got := v.roundsOf(5*time.Second, Comparison{Ended: swim.Settled}); got != "xxx" {
+		if got := v.roundsOf(5*time.Second, Comparison{Ended: swim.Settled}); got != "x" {
 			t.Errorf("%d members: rounds %s", members, got)
 		}
 	}

@@ -8,7 +8,7 @@
 //	message, dial, send      what comes in: messages, acks, and the ends of streams; what goes out
 //	state*, self, leave*     which state a member is in; this node; leave messages
 //	probe*                   the failure detector: running a probe, choosing its target, answering pings
-//	suspicion*               how long a suspicion lasts; the last ping before a death
+//	suspicion*               how long a suspicion lasts; the check of a missed death; the last ping before a death
 //	gossip*, zones           which updates are queued, and which members get it
 //	pushpull*                the exchange of tables
 //
@@ -224,6 +224,8 @@ func (c *Core) Expire(now time.Time) {
 			c.runHeartbeat(now, what)
 		case *greeting:
 			c.end(&what.ping)
+		case *deathCheck:
+			what.expired(c, now)
 		case *lastLook:
 			c.lookLate(now, what)
 		case *alarm:

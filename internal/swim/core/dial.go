@@ -12,7 +12,7 @@ type pendingDial struct {
 	to    swim.Endpoint
 	peek  bool
 	began time.Time
-	asker any // for DialPing: the lossStream, *probe, *lastLook, *alarm or *departure that needs the answer; for DialPushPull: a suspectSync, a repair or nil
+	asker any // for DialPing: the lossStream, *probe, *lastLook, *deathCheck, *alarm or *departure that needs the answer; for DialPushPull: a suspectSync, a listRepair or nil
 }
 
 // dials holds the streams that have not ended.
@@ -42,7 +42,10 @@ func (c *Core) Dialed(now time.Time, id swim.DialID, ok bool) {
 	case swim.DialPing:
 		c.streamPinged(now, d.asker, ok)
 	case swim.DialPushPull:
-		if d.peek {
+		if ok {
+			c.reconcile.Stale.Synced(now)
+		}
+		if d.peek || d.asker == (listRepair{}) {
 			return // not part of a round, because rounds must not wait for a non-member: see updateFromNonMember
 		}
 		if s, withSuspect := d.asker.(suspectSync); withSuspect {
@@ -84,6 +87,10 @@ func (c *Core) streamPinged(now time.Time, asker any, ok bool) {
 		if ok {
 			c.postpone(now, what)
 		}
+	case *deathCheck:
+		if ok {
+			what.answered(c, now)
+		}
 	case *alarm:
 		if ok {
 			c.alarmAnswered(now, what)
@@ -113,6 +120,8 @@ func (c *Core) Refused(now time.Time, id swim.DialID) {
 		c.shortenLastLook(now, sp)
 	case *alarm:
 		c.alarmRefused(now, what)
+	case *deathCheck:
+		what.refused = true
 	case *departure:
 		what.exit.refused = true
 	}

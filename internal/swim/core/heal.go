@@ -74,9 +74,6 @@ func (c *Core) healRound(now time.Time) {
 
 // pingLost pings one lost member.
 func (c *Core) pingLost(now time.Time) {
-	if _, waiting := c.awaited[c.pings.lostSeq].(*lostPing); waiting {
-		delete(c.awaited, c.pings.lostSeq) // the last ping got no answer
-	}
 	for _, n := range c.heal.Members() {
 		// At another address, where it may be invented: see alive.
 		if m := c.table.Named(n.Name); m != nil && m.State() == swim.Alive && c.heard(now, m) {
@@ -84,11 +81,18 @@ func (c *Core) pingLost(now time.Time) {
 		}
 	}
 	if n := c.heal.NextLost(now); n != nil {
-		c.pings.lostSeq = c.awaitAck(&lostPing{n.Name, now})
-		c.sendPing(n, c.pings.lostSeq)
+		c.sendLostPing(now, n)
 	}
 	c.heal.Pinged(now)
 	c.setHealTimer(now)
+}
+
+func (c *Core) sendLostPing(now time.Time, n *swim.Node) {
+	if _, waiting := c.awaited[c.pings.lostSeq].(*lostPing); waiting {
+		delete(c.awaited, c.pings.lostSeq) // the last ping got no answer
+	}
+	c.pings.lostSeq = c.awaitAck(&lostPing{n.Name, now})
+	c.sendPing(n, c.pings.lostSeq)
 }
 
 // healThrough reports whether this node is joining again through a lost member on that host.

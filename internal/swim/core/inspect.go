@@ -86,17 +86,10 @@ func (c *Core) Know(now time.Time, members []*swim.Record) {
 	c.timers.Remove(&c.rounds[roundGossip])
 }
 
-// SpreadPushPulls moves the next regular and the next extra round to random moments, as in a
-// cluster that has run for long.
+// SpreadPushPulls moves the next round to a random moment, as in a cluster that has run for long.
 func (c *Core) SpreadPushPulls(now time.Time) {
-	t := &c.rounds[roundPushPull]
-	if !t.Scheduled() {
-		return
-	}
-	c.pushPullAt(now, now.Add(swim.RandomUpTo(c.rng, c.reconcile.Pause())))
-	c.planSooner(now)
-	if c.reconcile.Extra() {
-		c.timers.Set(now, t, now.Add(swim.RandomUpTo(c.rng, t.At().Sub(now))))
+	if c.rounds[roundPushPull].Scheduled() {
+		c.pushPullAt(now, now.Add(swim.RandomUpTo(c.rng, c.reconcile.Pause())))
 	}
 }
 

@@ -72,18 +72,6 @@ func (s *starter) pushPulls(d time.Duration) (partners []string) {
 	return partners
 }
 
-// An early member of a mass start would otherwise wait for its next regular round for what gossip has missed.
-func TestComparisonsFollowAJoinOnceTheTableIsLargeEnough(t *testing.T) {
-	s := newStarter(0, 5)
-	small := s.pushPulls(5 * time.Second)
-	for range 40 {
-		s.newcomer()
-	}
-	if large := s.pushPulls(5 * time.Second); len(small) != 1 || len(large) != 2 {
-		t.Errorf("push/pulls with %v, and then with %v; want one and two", small, large)
-	}
-}
-
 func TestNewcomersThatCannotCompareCauseNoPushPull(t *testing.T) {
 	for _, lag := range []time.Duration{0, starvedLag} {
 		s := newStarter(lag, 5)

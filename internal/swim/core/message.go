@@ -59,6 +59,7 @@ type pings struct {
 //
 //	*probe     a probe, which may send several pings
 //	*lastLook  the last ping before a member is declared dead
+//	*deathCheck pings to a member that is gone from the list of another node
 //	*alarm     pings to a member that may have crashed
 //	*departure a ping to a member that is said to leave
 //	*inquiry   a ping that asks a member for its signed record
@@ -131,8 +132,13 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		}
 	case *probe:
 		c.probeAcked(now, received, what, &in.From, m)
+		if m.Difference != 0 {
+			c.repairList(now, what.member, m.Difference)
+		}
 	case *lastLook:
 		c.postpone(now, what)
+	case *deathCheck:
+		what.answered(c, now)
 	case *alarm:
 		c.alarmAnswered(now, what)
 	case *departure:

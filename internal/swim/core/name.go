@@ -236,13 +236,6 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	h := editHistory(m)
 	h.former, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
 	c.timers.Set(now, &f.timer, now.Add(formerPause))
-	// The members that are still missing may have moved too. Their updates came from non-members then, and were dropped.
-	missing := c.table.Count(swim.Suspect)+c.table.Count(swim.Dead) > 0
-	if round := &c.rounds[roundPushPull]; missing && c.gate.MetNonMembers(now) && !c.health.Overloaded() && round.Scheduled() {
-		if due, ok := c.reconcile.AfterMove(now, round.At()); ok {
-			c.pushPullAt(now, due)
-		}
-	}
 }
 
 // replace makes a record m's, whatever incarnation and address m has had, and ends all claims to the name.
@@ -456,14 +449,7 @@ func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.Node
 // In each interval about one member pings it.
 const pingedLately = 5
 
-// pingedByMember notes that a member has pinged this node, so that member lists it. If the
-// members listed another node until now, this node has received no gossip. It asks for a
-// table soon, to learn what it has missed.
+// pingedByMember notes that a member has pinged this node, so that member lists it.
 func (c *Core) pingedByMember(now time.Time) {
-	c.rival.listedSelf = now
-	if c.rival.listed {
-		c.rival.listed = false
-		c.reconcile.Rejoin()
-		c.syncAgain(now)
-	}
+	c.rival.listedSelf, c.rival.listed = now, false
 }

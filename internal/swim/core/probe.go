@@ -141,7 +141,7 @@ func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 			d.Sealing = swim.SealFallback // v0.7.0 may have taken the member's place
 		}
 	default:
-		c.sendPiggyback(m.Endpoint(), c.appendReport(wire.Ping{SeqNo: seq}, m, c.loss.NextReport()), seq)
+		c.sendPiggyback(m.Endpoint(), c.appendReport(wire.Ping{SeqNo: seq, Checksum: c.reconcile.Checksum()}, m, c.loss.NextReport()), seq)
 	}
 }
 
@@ -310,12 +310,7 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 	} else {
 		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceAck, D: received.Sub(p.sent)})
 	}
-	if sp := detailsOf(p.member).suspicion; sp != nil {
-		sp.answered = now
-		if sp.look != nil {
-			c.postpone(now, sp.look)
-		}
-	}
+	c.suspectAnswered(now, p.member)
 	c.endAnswered(now, p)
 }
 

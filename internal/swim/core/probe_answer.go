@@ -38,10 +38,14 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 	if listed != nil && detailsOf(listed).hidden && !c.damping.HeldUntil(listed.Name()).IsZero() {
 		got = wire.Bytes(gotHidden)
 	}
-	if ackPayload == nil && got == nil && !c.leaving && !forgotten {
+	var difference uint32
+	if m.Checksum != 0 && listed != nil && c.mayRepair() {
+		difference = c.reconcile.Probed(now, m.Checksum)
+	}
+	if ackPayload == nil && got == nil && difference == 0 && !c.leaving && !forgotten {
 		ack = wire.AppendBareAck(c.fx.Buf, m.SeqNo)
 	} else {
-		ack = wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: forgotten, Got: got}.Append(c.fx.Buf)
+		ack = wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: forgotten, Got: got, Difference: difference}.Append(c.fx.Buf)
 	}
 	d := c.fx.Emit(ack)
 	if c.unheard > 0 {

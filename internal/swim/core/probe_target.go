@@ -25,17 +25,18 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.passOn(now)
 	c.callOut(now)
 	c.repairBroadcasts(now)
+	c.checkSilentStale(now)
 	c.extraStarted = 0
 	if c.health.Score() > 0 && c.IsOnlySeed() { // no ack will lower the score
 		c.adjustHealth(-1)
 	}
+	if n := c.heal.InPlaceOfProbe(now); n != nil {
+		c.sendLostPing(now, n)
+	}
 	if c.awaitsLastRound(now) || c.health.SkipsRound(due) {
 		return
 	}
-	m := c.staleTarget(now)
-	if m == nil {
-		m = c.coordinatedTarget(now, c.self)
-	}
+	m := c.coordinatedTarget(now, c.self)
 	if m == nil || !c.mayProbe(m) {
 		m = c.randomTarget()
 	}

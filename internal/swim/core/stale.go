@@ -83,19 +83,12 @@ func (c *Core) pingStale(now time.Time, m *member) {
 	}
 }
 
-// lacksStale reports whether r is another node's entry for a stale member that this node does not know. Then this
-// node asks again soon, because that member may only have answered too late.
-func (c *Core) lacksStale(r *wire.NodeState) bool {
-	return swim.State(r.State) == swim.Suspect && r.Incarnation == 0 && c.table.Find(r.Name) == nil
-}
-
-// staleTarget returns a stale member that has not answered its ping, or nil. No other node will tell this one that the member
-// has gone, and its regular probe may be minutes away.
-func (c *Core) staleTarget(now time.Time) *member {
+// checkSilentStale treats a stale member that is silent, and that another node does not list, like
+// a dead entry of that node's table. The entry itself may have been reaped long ago.
+func (c *Core) checkSilentStale(now time.Time) {
 	for name, ok := c.reconcile.Stale.NextSilent(now); ok; name, ok = c.reconcile.Stale.NextSilent(now) {
-		if m := c.table.Named(name); m != nil && c.mayProbe(m) {
-			return m
+		if m := c.table.Named(name); m != nil {
+			c.deadByMerge(now, m, m.Incarnation())
 		}
 	}
-	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // MayMerge takes a table of one entry for that of a new node, also from another cluster.
@@ -41,15 +40,6 @@ func TestRoundAfterASilenceCarriesTheUserState(t *testing.T) {
 	s.noteReception(now)
 	if d, _ := s.reconcile.Begin(now.Add(2*time.Second), false); !d.User {
 		t.Error("it does not")
-	}
-}
-
-func TestStaleEntryOfAnUnknownMemberBringsTheRoundForward(t *testing.T) {
-	s, now := crowdedCore(5, nil)
-	s.pushPullAt(now, now.Add(time.Minute))
-	s.Merge(now, Origin{}, []wire.NodeState{{Name: []byte("unknown"), State: int(swim.Suspect)}})
-	if wait := s.rounds[roundPushPull].At().Sub(now); wait > 2*time.Second {
-		t.Errorf("the next round is in %v", wait)
 	}
 }
 

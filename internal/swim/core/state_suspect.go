@@ -181,6 +181,9 @@ func (c *Core) endSuspicion(m *member) {
 	if sp.look != nil {
 		c.endLastLook(sp.look)
 	}
+	if sp.check != nil {
+		sp.check.end(c)
+	}
 	c.timers.Remove(&sp.timer)
 	editDetails(m, func(r details) details { r.suspicion = nil; return r })
 }

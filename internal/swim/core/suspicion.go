@@ -38,14 +38,16 @@ type suspicion struct {
 	k          int           // confirmations that shorten the timeout to min
 	extra      int           // further confirmations that shorten it to capped
 	capped     time.Duration // 0: min is the shortest
+	endsBy     time.Time     // zero, or the end that a deathCheck has set
 	notBefore  time.Time     // the suspicion does not end before this time: see putOff
 	putOffLeft time.Duration // by how much it may still be put off
 
 	// Pings to the accused: see remind and lastLook.
 	remindAt time.Time
-	look     *lastLook // in progress, or nil
-	answered time.Time // when the accused last answered a probe of this node
-	spared   int       // how often an answer has put off the end
+	look     *lastLook   // in progress, or nil
+	check    *deathCheck // in progress, or nil
+	answered time.Time   // when the accused last answered a probe of this node
+	spared   int         // how often an answer has put off the end
 
 	// Signs of a crash: see alarm.
 	witnesses    []string  // the accusers that are witnesses
@@ -125,7 +127,11 @@ func (s *suspicion) accusedBy(from string) bool {
 // deadline returns when the accused is declared dead unless it refutes. Confirmations
 // only move it closer.
 func (s *suspicion) deadline() time.Time {
-	return swim.MaxTime(s.start.Add(s.timeout()), s.notBefore)
+	end := s.start.Add(s.timeout())
+	if !s.endsBy.IsZero() && s.endsBy.Before(end) {
+		end = s.endsBy
+	}
+	return swim.MaxTime(end, s.notBefore)
 }
 
 // timeLeft returns how long the accused still has to refute, for its evidence.

@@ -9,8 +9,8 @@ import (
 )
 
 // look asks one member directly whether it lives, with pings in packets and over streams. An
-// answer to any of them ends the look. A lastLook and an alarm are looks: they differ in when
-// they ping, and in what they conclude.
+// answer to any of them ends the look. A lastLook, a deathCheck and an alarm are looks: they
+// differ in when they ping, and in what they conclude.
 type look struct {
 	ping    // all its pings have one number, and the timer says when to try again
 	member  *member
@@ -117,6 +117,16 @@ func (c *Core) lookDue(m *member) time.Time {
 		due = due.Add(-c.lookTimeout(m))
 	}
 	return swim.MaxTime(sp.start, due)
+}
+
+// suspectAnswered notes an answer of m, if m is suspect.
+func (c *Core) suspectAnswered(now time.Time, m *member) {
+	if sp := detailsOf(m).suspicion; sp != nil {
+		sp.answered = now
+		if sp.look != nil {
+			c.postpone(now, sp.look)
+		}
+	}
 }
 
 // spareIfAnswered puts off the end of m's suspicion if m has answered a probe since the
@@ -250,7 +260,10 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	if sp.refused {
 		sp.putOffLeft = maxPutOff * sp.min // see shortenLastLook
 	}
-	sp.start, sp.refused = answered, false
+	if sp.check != nil {
+		sp.check.end(c)
+	}
+	sp.start, sp.refused, sp.endsBy = answered, false, time.Time{}
 	c.awaitEnd(now, m)
 	// m was seen to crash or was declared dead, and now it answers again and again without a refutation.
 	// So m is a new process that has not joined, or has joined another cluster. Its table tells which, but

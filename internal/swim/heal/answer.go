@@ -33,6 +33,7 @@ func (h *Search) Announced(now time.Time, name string) {
 }
 
 func (h *Search) planDial(now time.Time, l *lost, crowd int) {
+	l.answered = true
 	if l.dialAt.IsZero() {
 		l.dialAt = now.Add(swim.Stagger(h.rng, crowd, 1, h.step()))
 	}

@@ -47,14 +47,15 @@ const (
 
 // lost is a failed member that this node looks for.
 type lost struct {
-	node    *swim.Node
-	since   time.Time
-	cluster swim.ClusterIDs // this node's when it lost the member, whatever it merges later
-	unheard bool            // it has never answered this node
-	reached bool            // tables were exchanged, and the member is still not alive here
-	crashed bool            // witnesses have seen its process end
-	alone   bool            // soon after that, a node with its name and address was found alone
-	dialAt  time.Time       // it has answered, and gets a push/pull at that time: see Answered
+	node     *swim.Node
+	since    time.Time
+	cluster  swim.ClusterIDs // this node's when it lost the member, whatever it merges later
+	unheard  bool            // it has never answered this node
+	answered bool            // since it was lost
+	reached  bool            // tables were exchanged, and the member is still not alive here
+	crashed  bool            // witnesses have seen its process end
+	alone    bool            // soon after that, a node with its name and address was found alone
+	dialAt   time.Time       // it has answered, and gets a push/pull at that time: see Answered
 }
 
 // Search holds the lost members and the seeds of one node. After each call that takes the time, Next may have changed.
@@ -239,6 +240,30 @@ func (h *Search) NextLost(now time.Time) *swim.Node {
 		return swim.PickOlder(h.rng, older).node
 	}
 	return recent[h.rng.IntN(len(recent))].node
+}
+
+// aloneIntervals is for how many ProbeIntervals after a loss InPlaceOfProbe returns that member.
+const aloneIntervals = 600
+
+// InPlaceOfProbe returns a lost member for the round of probes of a node that is alone, or nil.
+// If several members have fallen silent, this node is probably cut off, and in a small cluster few
+// others look for it. After one answer a member has only the usual pauses, because each answer
+// costs a push/pull.
+func (h *Search) InPlaceOfProbe(now time.Time) *swim.Node {
+	if !h.alone() || h.due.IsZero() {
+		return nil
+	}
+	var silent []*swim.Node
+	for _, l := range h.lost {
+		recent := now.Sub(l.since) <= min(h.p.HealFor, aloneIntervals*h.p.ProbeInterval)
+		if recent && !l.crashed && !l.answered {
+			silent = append(silent, l.node)
+		}
+	}
+	if len(silent) < 2 {
+		return nil
+	}
+	return silent[int(uint64(now.UnixNano()/int64(h.p.ProbeInterval))%uint64(len(silent)))]
 }
 
 // Pinged plans the next ping.

@@ -23,12 +23,13 @@ type Reconciler struct {
 	Stale Stale
 
 	rounds
-	repairAt     time.Time // see RepairIsDue; zero if no exchange is planned
-	cluster      swim.ClusterIDs
-	tombstones   map[uint32]tombstone // by rank
-	tablesSent   rate.Limiter         // see Refers
-	recordsShown rate.Limiter         // see MayShowRecord
-	moves        rate.Limiter         // see AfterMove
+	mismatch      mismatch
+	repairAt      time.Time // see RepairIsDue; zero if no exchange is planned
+	cluster       swim.ClusterIDs
+	tombstones    map[uint32]tombstone // by rank
+	tablesSent    rate.Limiter         // see Refers
+	recordsShown  rate.Limiter         // see MayShowRecord
+	futileRepairs rate.Limiter         // see Differs
 }
 
 // New returns a Reconciler without a cluster id.

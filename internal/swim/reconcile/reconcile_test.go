@@ -34,7 +34,7 @@ func TestGravesAreBounded(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	r := reconcilerOf(maxTombstones+100, now)
 	for _, m := range r.table.All() {
-		r.Bury(now.Add(time.Minute), m)
+		r.Bury(now.Add(time.Minute), m.Name(), m.Incarnation())
 	}
 	r.forgetTombstones(now.Add(tombstoneTime))
 	if len(r.tombstones) != maxTombstones {
@@ -43,23 +43,5 @@ func TestGravesAreBounded(t *testing.T) {
 	r.Begin(now.Add(2*tombstoneTime), false)
 	if r.tombstones != nil {
 		t.Errorf("%d tombstones after their time", len(r.tombstones))
-	}
-}
-
-// A rolling deployment moves a member every few seconds. That must not make each node exchange tables as often.
-func TestRoundsAfterMovesAreBounded(t *testing.T) {
-	p := swim.LAN()
-	r := New(&p, new(table.Table), rand.New(rand.NewPCG(1, 1)))
-	start, rounds := time.Unix(1_800_000_000, 0), 0
-	for now := start; now.Sub(start) < 10*p.PushPullInterval; now = now.Add(3 * time.Second) {
-		if due, ok := r.AfterMove(now, now.Add(p.PushPullInterval)); ok {
-			rounds++
-			if due.Sub(now) < 2*time.Second || due.Sub(now) > 2500*time.Millisecond {
-				t.Errorf("a round after %v", due.Sub(now))
-			}
-		}
-	}
-	if rounds != 12 {
-		t.Errorf("%d rounds in ten intervals, want three at once and nine later", rounds)
 	}
 }

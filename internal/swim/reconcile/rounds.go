@@ -10,14 +10,14 @@ import (
 // This file decides when this node begins a push/pull, and of which kind.
 //
 // Regular rounds come as often as in v0.7.0, and carry the user state. A small table is sent whole in them, and a
-// larger one is compared. Extra rounds lie between them, and only compare. They take place in a large cluster, and
+// larger one is compared. Extra rounds lie between them, and only compare. They take place
 // after gossip has cut updates short:
 //
 //	regular   ●                                   ●
 //	extra           ○     ○     ○           ○           ○
 //	                            └ expensive ┘
 //
-// A regular round can also be brought forward: after a join, a move, a pause or a storm. The user state still travels once in
+// A regular round can also be brought forward: after a join, a pause or a storm. The user state still travels once in
 // a PushPullInterval at most, because programs count on gossip being much quicker than their state. Serf is one: if
 // its state overtakes the gossip about a leave, it reports the member as failed. WantUserState and RepairIsDue make exceptions.
 //
@@ -60,7 +60,7 @@ func (p Pace) rounds() uint8 {
 }
 
 const (
-	// A cluster of more than ManyMembers members always has extra rounds: extraRounds in each PushPullInterval.
+	// At the Steady pace there are extraRounds extra rounds in each PushPullInterval.
 	extraRounds = 3
 
 	// During a mass start, extra rounds come haste times as often, and may cost haste times as much.
@@ -178,8 +178,7 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 	if r.wholes > 0 || !r.Compares() {
 		return due, false
 	}
-	wanted := r.wants(Steady) || r.wants(Hasty) || r.table.Live() > swim.ManyMembers
-	if !wanted {
+	if !r.wants(Steady) && !r.wants(Hasty) {
 		return due, false
 	}
 	pause := r.p.PushPullInterval / extraRounds
@@ -199,13 +198,12 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 
 // AfterJoin returns the time for a second exchange, with any member, soon after the first one that
 // brought members. Updates that were spreading during the join were not sent to this node, and
-// their gossip ends long before the next regular exchange. If the table is compared, two hasty rounds follow,
-// because the first member may lack the same updates. ok is true only once, until Rejoin.
+// their gossip ends long before the next regular exchange. ok is true only once.
 func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 	if r.joined {
 		return due, false
 	}
-	r.joined, r.hurried[Hasty] = true, Hasty.rounds()
+	r.joined = true
 	r.userDue = now.Sub(r.table.Epoch()) + r.p.PushPullInterval // the join has brought the user state
 	return r.Soon(now), true
 }
@@ -218,21 +216,8 @@ func (r *Reconciler) Soon(now time.Time) time.Time {
 // WantUserState lets the next regular round carry the user state, because the last ones have reached nobody.
 func (r *Reconciler) WantUserState() { r.userDue = 0 }
 
-// AfterMove returns the time for a round before the one at next, after a member has changed its address. By then the
-// members whose names are claimed are no partners. After a burst of three, ok is true once in a PushPullInterval.
-func (r *Reconciler) AfterMove(now, next time.Time) (due time.Time, ok bool) {
-	wait, pause := 2*r.p.ProbeInterval, r.p.PushPullInterval
-	if wait <= 0 || next.Sub(now) <= wait+wait/4 || !r.moves.Take(now, pause, 2*pause) {
-		return due, false
-	}
-	return now.Add(wait + swim.RandomUpTo(r.rng, wait/4)), true
-}
-
 // Storming reports whether the rounds that Storm has asked for are still to come.
 func (r *Reconciler) Storming() bool { return r.wants(stormy) }
-
-// Rejoin says that this node has missed as many updates as one that joins.
-func (r *Reconciler) Rejoin() { r.joined = false }
 
 // newcomerSync is the shortest time between the two exchanges. The longest is twice that.
 const newcomerSync = time.Second

@@ -16,7 +16,8 @@ type Stale struct {
 	rng   *rand.Rand
 
 	outOfTouch bool
-	answered   bool // a member has answered such a ping since all became stale
+	answered   bool      // a member has answered such a ping since all became stale
+	synced     time.Time // when the last push/pull that this node began has succeeded
 	names      map[string]bool
 	pings      []*stalePing          // without an answer, the oldest first
 	pingTo     map[string]*stalePing // the same, by the member's name
@@ -113,9 +114,16 @@ func (s *Stale) takePing(i int) string {
 // Answered reports whether these pings work at all.
 func (s *Stale) Answered() bool { return s.answered }
 
-// NextSilent returns, once, a member that has not answered its ping in time.
+// Synced follows a push/pull. The members that it has pinged, and that are still stale, are not alive
+// in the list that the other node has sent.
+func (s *Stale) Synced(now time.Time) { s.synced = now }
+
+// NextSilent returns, once, such a member that has not answered its ping in time.
 func (s *Stale) NextSilent(now time.Time) (name string, ok bool) {
-	for !s.outOfTouch && len(s.pings) > 0 && now.Sub(s.pings[0].sent) >= s.p.ProbeTimeout {
+	for !s.outOfTouch && len(s.pings) > 0 {
+		if sent := s.pings[0].sent; sent.After(s.synced) || now.Sub(sent) < s.p.ProbeTimeout {
+			break
+		}
 		name = s.takePing(0)
 		if s.names[name] {
 			return name, true

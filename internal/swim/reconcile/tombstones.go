@@ -4,13 +4,15 @@ import (
 	"maps"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/table"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // A node that has missed a death still lists the member when all others have reaped it. To the others, the
 // member's record would look like that of a newcomer, and the member would come back. So a node remembers the
-// names that it has reaped. In a comparison it does not take such a record, and answers that the member is
+// names that it has reaped, and those that were gone when it joined.
+// In a comparison it does not take such a record, and answers that the member is
 // dead. The other node then suspects the member. If the member lives, it refutes with a higher incarnation,
 // which counts.
 
@@ -27,16 +29,16 @@ const (
 	tombstoneTime = 10 * time.Minute
 )
 
-// Bury remembers m, which is being reaped, unless the table is not compared, or there is no room.
+// Bury remembers a member that is gone, and is not or no longer in the table, if there is room.
 // Only regular rounds forget tombstones, so a node without push/pulls keeps none.
-func (r *Reconciler) Bury(now time.Time, m *table.Member) {
-	if r.p.PushPullInterval <= 0 || !r.Compares() || len(r.tombstones) == maxTombstones {
+func (r *Reconciler) Bury(now time.Time, name string, incarnation uint32) {
+	if r.p.PushPullInterval <= 0 || len(name) > swim.MaxNameLen || len(r.tombstones) == maxTombstones {
 		return
 	}
 	if r.tombstones == nil {
 		r.tombstones = make(map[uint32]tombstone)
 	}
-	r.tombstones[table.ShortRank(m.Name())] = tombstone{m.Name(), m.Incarnation(), now.Sub(r.table.Epoch())}
+	r.tombstones[table.ShortRank(name)] = tombstone{name, incarnation, now.Sub(r.table.Epoch())}
 }
 
 // IsBuried reports whether a member of that name was reaped at that incarnation or a later one.

@@ -39,7 +39,7 @@ func hashBytes(h uint64, b []byte) uint64 {
 
 // A table of keepSketchFrom members or more keeps the symbols that were asked for, and updates them with each
 // change. It rounds their number up to 1, usualSymbols or wire.MaxSymbols, so that it seldom reads all members. A
-// smaller table makes its symbols anew each time, in 50 µs at most.
+// smaller table keeps only the first symbol, and makes the others anew each time, in 50 µs at most.
 const (
 	keepSketchFrom = 256
 	usualSymbols   = 256
@@ -51,10 +51,10 @@ func (t *Table) Symbols(n int) sketch.Sketch {
 		return t.sketch[:n]
 	}
 	switch {
-	case t.Len() < keepSketchFrom:
-		return t.newSketch(n)
 	case n == 1:
 		t.KeepSymbols(1)
+	case t.Len() < keepSketchFrom:
+		return t.newSketch(n)
 	case n <= usualSymbols:
 		t.KeepSymbols(usualSymbols)
 	default:
@@ -108,6 +108,12 @@ func (t *Table) SetIncarnation(m *Member, incarnation uint32) {
 // ViewHash returns a hash of the view for users. It leaves the flags out, because in a mixed cluster
 // these can differ for minutes between nodes that agree on all that users see.
 func (t *Table) ViewHash() uint64 { return sketch.Mix(t.Symbols(1)[0].Sum &^ flagBits) }
+
+// Checksum returns the XOR of the view's elements in 32 bits, without the flags. It is never 0.
+func (t *Table) Checksum() uint32 {
+	sum := t.Symbols(1)[0].Sum
+	return uint32(sum>>32^sum) | flagBits
+}
 
 // Fingerprint returns a hash of the view with the flags. It includes the symbol's Check, because two equal
 // changes of flags cancel out in Sum.

@@ -1,0 +1,89 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// deathCheck finds out whether this node has missed the dead message about a suspect. No other
+// member would confirm that suspicion, so it would last for the longest timeout.
+//
+// The check begins when a push/pull shows that the suspect is gone from another node's list. That
+// list may be wrong, as after a partition, so the suspect first gets a ProbeTimeout to refute. Then
+// the check sends a ping, indirect pings and a TCP ping. Any answer ends it. Without one, this node
+// accuses the suspect in gossip, as after a failed probe, and the suspicion has the shortest
+// timeout. If the port has refused the connection, it only lasts for RestartTolerance.
+type deathCheck struct {
+	look
+	refused bool
+}
+
+// checksPerTimeout spreads the checks of one push/pull, so that they do not fill a socket's buffer.
+const checksPerTimeout = 100
+
+// deadByMerge is suspectByMerge for a member that is gone from the other list. It begins the check.
+func (c *Core) deadByMerge(now time.Time, m *member, incarnation uint32) {
+	c.suspectByMerge(now, m, incarnation)
+	sp := detailsOf(m).suspicion
+	if sp == nil || incarnation < m.Incarnation() || !c.p.Has(swim.MechChecksum) {
+		return
+	}
+	if sp.check != nil || sp.look != nil || !sp.endsBy.IsZero() {
+		return
+	}
+	d := &deathCheck{look: look{member: m}}
+	sp.check, d.timer.Value = d, d
+	turn := c.p.ProbeTimeout / checksPerTimeout * time.Duration(c.table.Count(swim.Suspect)-1)
+	c.timers.Set(now, &d.timer, now.Add(c.p.ProbeTimeout+turn))
+}
+
+// expired sends the pings or, after them, shortens the suspicion.
+func (d *deathCheck) expired(c *Core, now time.Time) {
+	m, sp := d.member, detailsOf(d.member).suspicion
+	switch {
+	case sp.look != nil || c.health.Overloaded() || c.health.Deaf():
+		d.end(c)
+	case d.seq == 0:
+		d.send(c, now)
+	default:
+		d.end(c)
+		sp.endsBy = sp.start.Add(c.p.ShortestSuspicion(c.table.Len()))
+		if d.refused {
+			sp.endsBy = swim.MaxTime(now, sp.start.Add(c.p.RestartTolerance))
+		}
+		c.suspect(now, m, accusation{incarnation: m.Incarnation(), from: c.p.Name})
+		c.awaitEnd(now, m)
+	}
+}
+
+func (d *deathCheck) send(c *Core, now time.Time) {
+	m := d.member
+	heard := c.heard(now, m)
+	if !heard && !c.mayAsk(now, m) { // an invented member may have the address of a third party
+		d.end(c)
+		return
+	}
+	c.startLook(now, &d.look, m, d, false)
+	end := now.Add(max(c.p.ProbeTimeout, d.timeout))
+	c.timers.Set(now, &d.timer, end)
+	c.lookOverStream(now, &d.look, end)
+	if !heard {
+		return
+	}
+	mayHelp := func(h *member) bool { return c.isPartner(now, h) }
+	for _, h := range c.table.Pick(c.p.IndirectChecks, c.rng, mayHelp) {
+		c.sendTo(h, c.appendIndirectPing(c.fx.Buf, d.seq, &m.Record().Node, false))
+	}
+}
+
+func (d *deathCheck) answered(c *Core, now time.Time) {
+	d.end(c)
+	c.suspectAnswered(now, d.member)
+	c.answeredUs(d.member)
+}
+
+func (d *deathCheck) end(c *Core) {
+	c.end(&d.ping)
+	detailsOf(d.member).suspicion.check = nil
+}
