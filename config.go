@@ -473,8 +473,9 @@ type ConfigAdditions struct {
 	// leave it out until it has stayed alive for this time. Each further failure doubles the
 	// time, up to 20 × FlapHold. A killed process counts as a third of a failure, and never
 	// lengthens the time. Failures do not count while half of the members are gone,
-	// because this node may have been cut off. Zero means 30 s. A negative value switches
-	// this off: every failure and return is then reported at once. Read live.
+	// because this node may have been cut off. Zero means 30 s, which doubles only once, to a
+	// minute. A negative value switches this off: every failure and return is then reported at
+	// once. Read live.
 	FlapHold time.Duration
 
 	// ProbeHistory is how far back this node's log of its probes goes: see Memberlist.Probes. The

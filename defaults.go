@@ -195,6 +195,7 @@ func (c *Config) coreParams() swim.Params {
 
 		PauseTolerance:   period(c.PauseTolerance),
 		FlapHold:         period(unlessOff(c.FlapHold, defaultFlapHold)),
+		FlapHoldMult:     c.flapHoldMult(),
 		ConfirmNewcomers: c.ConfirmNewcomers,
 		KeepLossy:        c.KeepLossyMembers,
 
@@ -290,4 +291,12 @@ func (c *Config) bindPort() uint16 { return uint16(c.BindPort) }
 // and a second at most.
 func (c *Config) startupGrace() time.Duration {
 	return min(c.GossipInterval, positive(c.ProbeInterval, time.Second), time.Second)
+}
+
+// flapHoldMult returns the longest hold, in FlapHolds: see Config.FlapHold.
+func (c *Config) flapHoldMult() int {
+	if c.FlapHold == 0 {
+		return 2
+	}
+	return 20
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/swimguard/memberlist/internal/sim/simnet"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/swim/damping"
 	"github.com/swimguard/memberlist/internal/swim/gossip"
 	"github.com/swimguard/memberlist/internal/swim/health"
 	"github.com/swimguard/memberlist/internal/test/testkit"
@@ -474,10 +473,10 @@ func TestDetectFlapping(t *testing.T) {
 	if most := 5 * (n - 1); transitions > most {
 		t.Errorf("%d transitions, want at most %d", transitions, most)
 	}
-	c.Run(damping.MaxHold * swim.LAN().FlapHold)
+	c.Run(time.Minute)
 	for _, other := range c.Nodes {
 		if !other.joined[7] {
-			t.Errorf("%s never shows a member that has been well for %v", other.Name, damping.MaxHold*swim.LAN().FlapHold)
+			t.Errorf("%s never shows a member that has been well for a minute", other.Name)
 		}
 	}
 }

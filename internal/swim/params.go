@@ -59,7 +59,8 @@ type Params struct {
 	AlwaysCompare    bool          // small tables are compared too
 	StateRepairs     bool          // the user state brings the broadcasts that a member has missed
 
-	FlapHold time.Duration // how long a member that keeps failing is held after its return, the first time; 0: never
+	FlapHold     time.Duration // how long a member that keeps failing is held after its return, the first time; 0: never
+	FlapHoldMult int           // the longest hold, in FlapHolds
 
 	ConfirmNewcomers bool // a newcomer is reported when it has answered
 	KeepLossy        bool // no member is hidden because it loses packets
@@ -81,6 +82,7 @@ func LAN() Params {
 		PacketRoom:       1400 - wire.CompoundHeaderLen - wire.ChecksumLen,
 		PushPullInterval: 30 * time.Second, PushPullNodes: 1,
 		FlapHold:     30 * time.Second,
+		FlapHoldMult: 2,
 		HealInterval: 30 * time.Second, HealFor: 72 * time.Hour,
 	}
 }

@@ -164,7 +164,7 @@ func (r *protocolRunner) node(c script.Command) {
 		GossipInterval: duration("gossip", "0"), GossipNodes: int(r.num(c, "fanout", "3")),
 		GossipToDead: duration("todead", "30s"), RetransmitMult: int(r.num(c, "retransmit", "4")), PacketRoom: 1393,
 		Reclaim: duration("reclaim", "0"), PushPullInterval: duration("pushpull", "0"),
-		HealInterval: duration("heal", "0"), HealFor: duration("healfor", "72h"), FlapHold: swim.LAN().FlapHold,
+		HealInterval: duration("heal", "0"), HealFor: duration("healfor", "72h"), FlapHold: swim.LAN().FlapHold, FlapHoldMult: 20,
 	}
 	p.Wires = int(r.num(c, "wires", "0"))
 	p.ConfirmNewcomers = c.Arg("confirm", "no") == "yes"

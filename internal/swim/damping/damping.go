@@ -28,10 +28,6 @@ const (
 	crashPenalty     = 1.0 / 3
 	firstHoldPenalty = 3 // the penalty for which a member is held for FlapHold
 
-	// The first hold lasts Config.FlapHold. Each further death doubles it, up to
-	// MaxHold times FlapHold.
-	MaxHold = 20
-
 	// If many members die together, the reason is the network or this node, and their
 	// deaths are not counted. That applies to more than two, and more than one in flapShare
 	// members, within flapTogether. If this node loses half of the members or more, even
@@ -220,13 +216,14 @@ func (f *Flap) forgivenBefore(now time.Time, other *Flap) bool {
 	return own < others
 }
 
-// holdFor returns how long a member with this penalty is held after its return.
+// holdFor returns how long a member with this penalty is held after its return. The first hold
+// lasts FlapHold, and each further death doubles it.
 func (d *Penalties) holdFor(penalty float64) time.Duration {
 	if penalty <= flapLimit {
 		return 0
 	}
 	times := math.Exp2(math.Round(penalty) - firstHoldPenalty)
-	return time.Duration(float64(d.p.FlapHold) * min(max(1, times), MaxHold))
+	return time.Duration(float64(d.p.FlapHold) * max(1, min(times, float64(d.p.FlapHoldMult))))
 }
 
 // Check adds the invariants that do not hold.

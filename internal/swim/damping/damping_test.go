@@ -20,6 +20,7 @@ func lonePenalties() (Penalties, time.Time) {
 
 func TestHoldsGrowAndAreBounded(t *testing.T) {
 	s, _ := lonePenalties()
+	s.p.FlapHoldMult = 20
 	for _, tt := range []struct {
 		penalty float64
 		want    time.Duration
