@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -140,5 +141,51 @@ func TestRepairRespectsTheSelection(t *testing.T) {
 	}
 	if len(repairs) == 0 {
 		t.Error("no repair")
+	}
+}
+
+// Members of hashicorp/memberlist send no checksums, so beside them n0 needs the push/pulls that
+// follow its join, its return and its pause. Each fault lets n0 miss the update.
+func TestUpdatesArriveBesideMembersWithoutChecksums(t *testing.T) {
+	for name, fault := range map[string]func(c *Cluster, update func()){
+		"join": func(c *Cluster, update func()) {
+			c.shutDown(c.Nodes[0])
+			c.Run(time.Minute)
+			c.restart(c.Nodes[0], false)
+			c.Run(50 * time.Millisecond)
+			c.Net.SetLoss(0, simnet.NodeLoss{In: 1})
+			update()
+			c.Run(500 * time.Millisecond)
+			c.Net.SetLoss(0, simnet.NodeLoss{})
+		},
+		"return": func(c *Cluster, update func()) {
+			c.Net.Partition(1, 0)
+			update()
+			c.Run(25 * time.Second)
+			c.Net.Heal()
+		},
+		"pause": func(c *Cluster, update func()) {
+			c.Net.Partition(1, 0)
+			update()
+			c.After(5*time.Second, c.Net.Heal)
+			c.stopFor(c.Nodes[0], 10*time.Second)
+		},
+	} {
+		var took []time.Duration
+		for seed := range uint64(9) {
+			c := warmCluster(16, seed, LocalLink, func(p *swim.Params) {
+				if p.Name != "n0" {
+					*p = p.Without("checksums")
+				}
+			})
+			fault(c, func() { c.updateMeta(c.Nodes[2], 8) })
+			ended := c.Net.Now()
+			c.RunUntil(time.Minute, time.Second/10, func() bool { return c.listsAreRight(c.Nodes[2:3]) })
+			took = append(took, c.Net.Now()-ended)
+		}
+		t.Logf("%s: %v", name, took)
+		if slices.Max(took) > 5*time.Second {
+			t.Errorf("after its %s, the list is right too late", name)
+		}
 	}
 }
