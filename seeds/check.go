@@ -13,7 +13,7 @@ import (
 )
 
 // A node cannot rely on other members to join an address, because their sources may not name it.
-// So outside its turn, a node checks whether the address answers. Unlike a join, a check carries
+// So outside its turn, a node checks whether the address answers. Unlike a join, a check sends
 // no user state, and the seed has nothing to merge.
 
 // toCheck returns up to atOnce of the missing addresses that are not among own, beginning with

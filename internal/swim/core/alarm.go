@@ -262,6 +262,7 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 // askForVerdict asks some members whether m is dead, because a witness has accused m and the
 // verdict is overdue. When many members crash together, gossip misses a node now and then. The
 // question is the witness's accusation with a ping behind it, and the ack brings the verdict.
+// A repair of the list would come too late for the 0.2 s of TestMissedVerdictIsAskedFor.
 //
 // A process that runs late asks only when it is on time again. The verdict is probably just as late, and if all
 // members of a busy cluster asked about each crash, the questions would cost more than the gossip.

@@ -119,7 +119,8 @@ func (c *Core) checkPause(now time.Time) {
 		c.roundsProbe = detailsOf(p.member).probe
 	}
 	// In the time of one probe and one suspicion, the others may have declared this node
-	// dead. A push/pull shows it, and lets this node refute.
+	// dead. A push/pull shows it, and lets this node refute. No repair would, because this node
+	// counts as overloaded: see TestUpdatesArriveBesideMembersWithoutChecksums.
 	if late > c.p.ProbeInterval+c.p.ShortestSuspicion(c.table.Len()) && c.rounds[roundPushPull].Scheduled() {
 		c.pushPullAt(now, now)
 	}

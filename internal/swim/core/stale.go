@@ -34,7 +34,8 @@ func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
 	return outOfTouch
 }
 
-// syncSoon brings the next regular round forward.
+// syncSoon brings the next regular round forward. It carries the user state, which no repair does,
+// and works beside older members: see TestUpdatesArriveBesideMembersWithoutChecksums.
 func (c *Core) syncSoon(now time.Time) {
 	t := &c.rounds[roundPushPull]
 	if due := c.reconcile.Soon(now); t.Scheduled() && due.Before(t.At()) {

@@ -13,6 +13,8 @@ import (
 //	update   ▼
 //	rounds   │││    │                        │
 //	         0    0.2 s                    1.2 s
+//
+// A repair of the list is too slow for TestUpdatesSurviveAShortOutage, and a node that has left makes none.
 
 // NextRepeat returns when this node's own update from that time is due again. ok is false after the last repeat.
 // A node that leaves repeats in each interval, because its process may not run for that long.

@@ -23,6 +23,7 @@ func (h *Search) Forgotten(now time.Time, name string) {
 // When most members are killed and come back at new addresses, a seed hands out their old addresses until it has
 // declared these dead. A node with such a table gossips and exchanges tables with nobody, and hears nothing. So a node
 // whose probes fail one after the other soon after Join asks its seeds for their tables again.
+// Checksums cannot replace that, because they need a probe that is answered.
 const (
 	staleFailures = 3           // failed probes in a row
 	staleTime     = time.Minute // after Join

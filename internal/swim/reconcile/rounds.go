@@ -10,8 +10,8 @@ import (
 // This file decides when this node begins a push/pull, and of which kind.
 //
 // Regular rounds come as often as in v0.7.0, and carry the user state. A small table is sent whole in them, and a
-// larger one is compared. Extra rounds lie between them, and only compare. They take place
-// after gossip has cut updates short:
+// larger one is compared. Extra rounds lie between them, and only compare. They take place after gossip
+// has cut updates short. Checksums always differ then, and swim.FlagShort promises these rounds:
 //
 //	regular   ●                                   ●
 //	extra           ○     ○     ○           ○           ○
@@ -198,7 +198,8 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 
 // AfterJoin returns the time for a second exchange, with any member, soon after the first one that
 // brought members. Updates that were spreading during the join were not sent to this node, and
-// their gossip ends long before the next regular exchange. ok is true only once.
+// older members send no checksums that would show it: see
+// TestUpdatesArriveBesideMembersWithoutChecksums. ok is true only once.
 func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 	if r.joined {
 		return due, false
@@ -208,7 +209,7 @@ func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 	return r.Soon(now), true
 }
 
-// Soon returns the time for an exchange that completes an earlier one.
+// Soon returns the time for the exchange after a join or a return.
 func (r *Reconciler) Soon(now time.Time) time.Time {
 	return now.Add(newcomerSync + swim.RandomUpTo(r.rng, newcomerSync))
 }
