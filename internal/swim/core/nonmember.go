@@ -200,26 +200,12 @@ func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 		}
 		to = members[0].Endpoint()
 	}
-	c.askNonMember(now, to)
-}
-
-// pingedFromElsewhere handles a ping in the name of a member that is not at the known address. If that member is
-// suspect or dead, it has probably moved, and this node has missed the update.
-func (c *Core) pingedFromElsewhere(now time.Time, from *swim.Endpoint, name []byte) {
-	m := c.table.Find(name)
-	if m != nil && (m.State() == swim.Suspect || m.State() == swim.Dead) && from.Addr.IsValid() && c.claims.of(m) == nil && c.mayAskNonMember(now) {
-		c.askNonMember(now, swim.Endpoint{Addr: from.Addr, Name: m.Name()})
-	}
+	c.gate.ReadsNonMember(now)
+	c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to, Peek: true}, nil)
 }
 
 func (c *Core) mayAskNonMember(now time.Time) bool {
 	return c.gate.MayReadNonMember(now) && !c.leaving && !c.health.Starved()
-}
-
-// askNonMember reads the table of a node, and exchanges tables if it is that of this node's cluster.
-func (c *Core) askNonMember(now time.Time, to swim.Endpoint) {
-	c.gate.ReadsNonMember(now)
-	c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to, Peek: true}, nil)
 }
 
 // handleGossip handles an alive message that came in a packet.

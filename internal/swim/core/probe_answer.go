@@ -70,8 +70,6 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 		} else if (c.gossip.Len() > 0 || c.p.UserGossip) && c.mayTell(now, member) {
 			c.fill()
 		}
-	} else {
-		c.pingedFromElsewhere(now, from, m.SourceNode)
 	}
 }
 
