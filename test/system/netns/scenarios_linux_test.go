@@ -31,6 +31,10 @@ const (
 	// usually takes 5 to 8 s.
 	failTime = 60 * time.Second
 
+	// repairTime is the limit until a member has noticed a death that it has missed. That usually takes
+	// under 5 s. A suspicion that nobody confirms would take 29 s among sixteen members.
+	repairTime = 20 * time.Second
+
 	// backTime is the limit until members that have lost each other meet again. They look for lost
 	// members every 30 s.
 	backTime = 90 * time.Second
@@ -311,6 +315,26 @@ var scenarios = []scenario{
 		run: func(t *testing.T, nw *network) string {
 			nw.gather()
 			return nw.crash(refused, nw.hosts[3], nw.hosts[11])
+		},
+	},
+	{
+		name: "missed", what: "one receives nothing for 1 s; another is killed 10 ms into that", expected: "all lists are right within seconds; nobody else fails",
+		hosts: 16, have: onlyIPv4,
+		run: func(t *testing.T, nw *network) string {
+			const outage = time.Second
+			nw.gather()
+			deaf, killed := nw.hosts[4], nw.hosts[11]
+			end := time.Now().Add(outage) // the rule ends later by the time that nft takes to start
+			newSite(deaf).during(outage, []string{"input"}, "drop")
+			time.Sleep(10 * time.Millisecond)
+			killed.kill()
+			nw.know(failTime, nw.except(killed), nw.others(killed))
+			took := time.Since(end)
+			if took > repairTime {
+				t.Errorf("the lists are right %v after the outage, want %v at most", took, repairTime)
+			}
+			nw.none(nw.log.since(0, "failed", nw.others(killed)))
+			return fmt.Sprintf("all lists right %s after the outage", round(took))
 		},
 	},
 	{
