@@ -86,6 +86,16 @@ func (c *cluster) add(k kind, s setup) node {
 	return n
 }
 
+// joinFirst lets these nodes join the first one.
+func (c *cluster) joinFirst(nodes ...node) {
+	c.t.Helper()
+	for _, n := range nodes {
+		if err := n.join(c.nodes[0].addr()); err != nil {
+			c.t.Fatalf("%s joins: %v", n.name(), err)
+		}
+	}
+}
+
 // close stops everything. Streams in flight may take TCPTimeout to end.
 func (c *cluster) close() {
 	for _, n := range c.nodes {

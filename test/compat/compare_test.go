@@ -18,11 +18,7 @@ func startCrowd(t *testing.T, m medium, md mode, p proportion) *cluster {
 		c.plan[i].wires = 2
 	}
 	c.start()
-	for _, n := range c.nodes[1:] {
-		if err := n.join(c.nodes[0].addr()); err != nil {
-			t.Fatalf("%s joins: %v", n.name(), err)
-		}
-	}
+	c.joinFirst(c.nodes[1:]...)
 	c.eventually(10*c.unit, "join", agree(c.nodes))
 	return c
 }

@@ -60,6 +60,7 @@ type setup struct {
 	policy    memberlist.SealPolicy // only this library
 	wires     int                   // only this library; in memory, 0 means no wires and no short records
 	tellsAll  int                   // only the incumbent; if not 0, one round of gossip reaches that many members
+	refuses   string                // only this library; its AliveDelegate refuses the member of that name
 	pace      pace
 }
 

@@ -28,6 +28,9 @@ func newOurs(s setup, transport memberlist.Transport) (node, error) {
 	c.GossipToTheDeadTime, c.TCPTimeout = s.pace.gossipToDead, s.pace.stream
 	c.SuspicionMult, c.IndirectChecks = s.pace.suspicionMult, allRelays
 	c.HealInterval, c.SealPolicy, c.Wires = s.pace.heal, s.policy, s.wires
+	if s.refuses != "" {
+		c.Alive = refusal(s.refuses)
+	}
 	if s.certified {
 		c.Identity = certified(s.name)
 	}
