@@ -189,3 +189,21 @@ func TestUpdatesArriveBesideMembersWithoutChecksums(t *testing.T) {
 		}
 	}
 }
+
+func TestMergerIsKnownAtOnce(t *testing.T) {
+	for seed := range uint64(10) {
+		c := New(Options{Nodes: 27, Absent: 3, Seed: seed, Link: LocalLink, Warm: true})
+		small := c.Nodes[24:]
+		c.start(small[0])
+		for _, n := range small[1:] {
+			c.start(n)
+			c.join(n, small[0])
+		}
+		c.Run(15 * time.Second)
+		c.join(small[0], c.Nodes[0])
+		c.Run(time.Second / 2)
+		if d := c.disagreement(c.Nodes); d != "" {
+			t.Errorf("seed %d: %s", seed, d)
+		}
+	}
+}

@@ -95,9 +95,13 @@ func (e *Exchanger) reportMerger(remote *Remote) {
 // Merge merges the other node's table. When it returns, the events of the merge are in the queue.
 func (e *Exchanger) Merge(remote *Remote) {
 	origin, members, two := core.Origin{}, 0, false
-	e.driver.Step(func(s *core.Core, _ time.Time) {
+	var ownPart []swim.Endpoint
+	e.driver.Step(func(s *core.Core, now time.Time) {
 		origin, members = s.BeginMerge(remote.host, remote.Asked && remote.Join, remote.sample, remote.count())
 		two = s.Reconciler().MergeClusterIDs(remote.cluster, remote.count())
+		if two {
+			ownPart = s.OwnPart(now)
+		}
 	})
 	if remote.partial {
 		origin = origin.Partial()
@@ -136,6 +140,9 @@ func (e *Exchanger) Merge(remote *Remote) {
 	})
 	remote.nodes = nil
 	e.noteMerge()
+	if len(ownPart) > 0 {
+		e.driver.Step(func(s *core.Core, now time.Time) { s.TellOfMerger(now, ownPart) })
+	}
 }
 
 // portOf returns the port of a member that announces port. 0 means Config.BindPort.

@@ -150,6 +150,9 @@ func TestOverloadedNodeAsksForNoExtraTables(t *testing.T) {
 		}
 		s.renewTable(now)
 		renews := slices.ContainsFunc(s.heal.TrySeeds(now.Add(time.Minute)), func(d swim.Dial) bool { return d.To.Name == seed.Name })
+		if tells := len(s.OwnPart(now)) > 0; tells != wanted {
+			t.Errorf("lag %v: tells its part of a merger: %v", lag, tells)
+		}
 		s.repairList(now, s.table.All()[1], 1)
 		s.repairList(now.Add(time.Second), s.table.All()[1], 1)
 		if repairs := len(s.dials) > 0; renews != wanted || repairs != wanted {

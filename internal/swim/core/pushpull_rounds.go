@@ -87,33 +87,31 @@ func (c *Core) syncAgain(now time.Time) {
 	}
 }
 
-// listRepair is the asker of the push/pull that repairList begins. It belongs to no round.
-type listRepair struct{}
+// When two clusters become one, the members of a small part hear of the other part from one node only. Most of
+// that node's gossip goes to the other part, which needs none of it, and a member that it misses would wait for its
+// next push/pull. So that node exchanges tables with some members of its own part at once.
+// Repairs take seconds, and older members make none: see TestMergerIsKnownAtOnce.
 
-// repairList handles m's ack that its member list differs: see reconcile.Reconciler.Differs.
-func (c *Core) repairList(now time.Time, m *member, difference uint32) {
-	if !c.mayRepair() {
-		return
+// mergerPartners is how many members get such a push/pull. In a larger part, their gossip reaches the rest.
+const mergerPartners = 4
+
+// OwnPart returns the members for TellOfMerger. It must be called before the other cluster's table is merged.
+func (c *Core) OwnPart(now time.Time) (some []swim.Endpoint) {
+	if c.p.PushPullInterval <= 0 || c.leaving || c.health.Overloaded() {
+		return nil
 	}
-	isDue, first := c.reconcile.Differs(now, difference)
-	if !isDue {
-		return
+	for _, m := range c.pushPullTargets(now, mergerPartners) {
+		some = append(some, m.Endpoint())
 	}
-	// Only the first repair prefers the zone, because the whole zone may have missed the update.
-	staysNear := c.prefersZone() && first
-	programChooses := c.selection.Pool != nil || c.selection.Preferred != ""
-	partners := []*member{m}
-	if staysNear || programChooses {
-		partners = c.pushPullTargets(now, 1)
-	}
-	for _, to := range partners {
-		c.trace(swim.TraceEvent{Kind: swim.TraceRepair, Node: to.Name()})
-		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to.Endpoint(), Compare: true}, listRepair{})
-	}
+	return some
 }
 
-// mayRepair reports whether this node begins repairs, and invites those of other nodes.
-func (c *Core) mayRepair() bool { return !c.leaving && !c.health.Overloaded() }
+// TellOfMerger begins a push/pull with each of these members. These belong to no round, and carry no user state.
+func (c *Core) TellOfMerger(now time.Time, members []swim.Endpoint) {
+	for _, to := range members {
+		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to, Peek: true}, nil)
+	}
+}
 
 // ShareState begins a push/pull with the user state, with each of these members that can still be asked.
 func (c *Core) ShareState(now time.Time, names []string) {

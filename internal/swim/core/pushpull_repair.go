@@ -1,0 +1,35 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// listRepair is the asker of the push/pull that repairList begins. It belongs to no round.
+type listRepair struct{}
+
+// repairList handles m's ack that its member list differs: see reconcile.Reconciler.Differs.
+func (c *Core) repairList(now time.Time, m *member, difference uint32) {
+	if !c.mayRepair() {
+		return
+	}
+	isDue, first := c.reconcile.Differs(now, difference)
+	if !isDue {
+		return
+	}
+	// Only the first repair prefers the zone, because the whole zone may have missed the update.
+	staysNear := c.prefersZone() && first
+	programChooses := c.selection.Pool != nil || c.selection.Preferred != ""
+	partners := []*member{m}
+	if staysNear || programChooses {
+		partners = c.pushPullTargets(now, 1)
+	}
+	for _, to := range partners {
+		c.trace(swim.TraceEvent{Kind: swim.TraceRepair, Node: to.Name()})
+		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to.Endpoint(), Compare: true}, listRepair{})
+	}
+}
+
+// mayRepair reports whether this node begins repairs, and invites those of other nodes.
+func (c *Core) mayRepair() bool { return !c.leaving && !c.health.Overloaded() }
