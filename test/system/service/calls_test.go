@@ -132,14 +132,19 @@ func (w *world) beginCall(caller *replica, outage time.Duration) call {
 	return call{caller, w.now(), outage, audience}
 }
 
+// hadOneFault reports whether a replica still runs, and the outage that began at that time is its
+// only fault since a minute before. The caller must hold mu.
+func (w *world) hadOneFault(r *replica, at time.Duration) bool {
+	faults := slices.DeleteFunc(w.faults(at-time.Minute), func(f scenario.Fault) bool { return !w.hits(f, r.host) })
+	return len(faults) == 1 && r.stopping == never
+}
+
 // checkCall waits until limit has passed since the end of the outage. Then all must know of the call.
 func (w *world) checkCall(c call, check string, limit time.Duration, knows func(at *replica) bool) {
 	w.sleep(c.outage + limit)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	faults := slices.DeleteFunc(w.faults(c.at-time.Minute), func(f scenario.Fault) bool { return !w.hits(f, c.caller.host) })
-	isOnlyFault := len(faults) == 1 && c.caller.stopping == never
-	isPromised := isOnlyFault && c.outage <= shortOutage && w.has("timing", "")
+	isPromised := w.hadOneFault(c.caller, c.at) && c.outage <= shortOutage && w.has("timing", "")
 	healthy := w.healthy()
 	for _, at := range w.running() {
 		if at == c.caller {

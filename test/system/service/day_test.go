@@ -26,9 +26,13 @@ var verbs = map[string]int{
 	"partition": -1,
 	"meta":      -1, // these change their metadata
 	"outage":    1,  // begins with one of the calls
+	"miss":      2,  // the first has an outage, which begins with one of the changes of the second
 }
 
-var calls = []string{"meta", "send", "leave", "join"}
+var (
+	calls   = []string{"meta", "send", "leave", "join"}
+	changes = []string{"meta", "kill", "leave", "join"}
+)
 
 // thresholds are the sizes at which the product changes its ways.
 var thresholds = []int{10, 32, 64, 100, 128}
@@ -52,7 +56,7 @@ var settings = map[string][]string{
 }
 
 func parse(text string) (*scenario.Case, error) {
-	l := scenario.Language{Verbs: verbs, Words: append([]string{"in", "out"}, calls...), Settings: map[string]func(string) error{}}
+	l := scenario.Language{Verbs: verbs, Words: slices.Concat([]string{"in", "out", "kill"}, calls), Settings: map[string]func(string) error{}}
 	for name, values := range settings {
 		l.Settings[name] = func(v string) error {
 			if !slices.Contains(values, v) {
@@ -69,8 +73,8 @@ func parse(text string) (*scenario.Case, error) {
 		return nil, errors.New("a day needs two nodes or more, and has neither clusters= nor loss=")
 	}
 	for _, f := range day.Faults {
-		if (f.Verb == "outage") != slices.Contains(calls, f.Word) {
-			return nil, fmt.Errorf("%v: an outage, and no other event, needs one of %q", f, calls)
+		if words := wordsOf(f.Verb); !slices.Contains(words, f.Word) {
+			return nil, fmt.Errorf("%v: needs one of %q", f, words)
 		}
 		if verbs[f.Verb] != 0 && len(f.Nodes) == 0 {
 			return nil, fmt.Errorf("%v: needs a host", f)
@@ -83,6 +87,17 @@ func parse(text string) (*scenario.Case, error) {
 	return day, nil
 }
 
+// wordsOf returns the words with which an event may end.
+func wordsOf(verb string) []string {
+	switch verb {
+	case "outage":
+		return calls
+	case "miss":
+		return changes
+	}
+	return []string{"", "in", "out"}
+}
+
 func oneOf[T any](rng *rand.Rand, values ...T) T { return values[rng.IntN(len(values))] }
 
 func upTo(rng *rand.Rand, d time.Duration) time.Duration {
@@ -90,7 +105,8 @@ func upTo(rng *rand.Rand, d time.Duration) time.Duration {
 }
 
 // randomDay draws the day of a seed. The kinds of days take turns, so that a short range of seeds
-// has them all: every second day has calls, and every eighth a size from sizeInTurn.
+// has them all: every second day has calls, and every eighth a size from sizeInTurn. Every third
+// and every eighth have missed changes.
 func randomDay(seed uint64) *scenario.Case {
 	rng := simnet.NewRand(seed, 9<<60)
 	day := &scenario.Case{Seed: seed, Clusters: 1, Ends: oneOf[time.Duration](rng, 3, 5, 8) * time.Minute, Settings: map[string]string{}}
@@ -119,6 +135,15 @@ func randomDay(seed uint64) *scenario.Case {
 	}
 	if seed%4 == 0 && day.Nodes > 4 {
 		addGroup(rng, day)
+	}
+	missRng := simnet.NewRand(seed, 10<<60)
+	switch {
+	case seed%8 == 0:
+		addMisses(missRng, day, 0)
+	case seed%3 == 0 && day.Nodes > 2: // a small cluster is rarely healthy during its other events
+		calm := day.Ends + time.Minute
+		day.Ends = calm + 6*time.Minute
+		addMisses(missRng, day, calm)
 	}
 	slices.SortStableFunc(day.Faults, func(a, b scenario.Fault) int { return cmp.Compare(a.At, b.At) })
 	return day
@@ -179,6 +204,23 @@ func addCalls(rng *rand.Rand, day *scenario.Case) {
 			Nodes: []int{rng.IntN(day.Nodes)},
 			Lasts: max(shortest, upTo(rng, longest)),
 			Word:  oneOf(rng, calls...),
+		})
+	}
+}
+
+// addMisses adds an outage of a receiver for each kind of change. They are spread from that time
+// to the end of the day, so that few members are unhealthy at once.
+func addMisses(rng *rand.Rand, day *scenario.Case, from time.Duration) {
+	const shortest = 100 * time.Millisecond
+	part := (day.Ends - from) / time.Duration(len(changes))
+	for turn, i := range rng.Perm(len(changes)) {
+		longest := oneOf(rng, time.Second, 3*time.Second, briefMiss, time.Minute)
+		day.Faults = append(day.Faults, scenario.Fault{
+			At:    from + time.Duration(turn)*part + upTo(rng, part/4),
+			Verb:  "miss",
+			Nodes: rng.Perm(day.Nodes)[:2],
+			Lasts: max(shortest, upTo(rng, longest)),
+			Word:  changes[i],
 		})
 	}
 }

@@ -127,9 +127,7 @@ func (w *world) checkLists(answering []*replica) {
 			if w.flaps(r, at) || !p.unlisted.lasts(!isRight) {
 				continue
 			}
-			if w.missedRefutation(at, r) {
-				w.noteKnown(staleSuspicion, "%v gives %v no keys", at, r)
-			} else if isListed {
+			if isListed {
 				w.violate(answerersListed, "%v answers requests, and %v gives it no keys", r, at)
 			} else {
 				w.violate(answerersListed, "%v answers requests, and %v does not list it", r, at)

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/sim/scenario"
 )
 
@@ -20,11 +19,9 @@ import (
 
 // The causes.
 const (
-	ignoredNew     = "ignoreOld takes an event clock that is ahead of a sender's"
-	gossipMissed   = "gossip skips a member that is not yet verified, and the next push/pull is over 30 s away"
-	earlyMissed    = "a new member gets Missed when a sender returns from a partition"
-	missedDead     = "a member that joins or returns misses a dead message"
-	staleSuspicion = "a member misses a refutation after a partition"
+	ignoredNew   = "ignoreOld takes an event clock that is ahead of a sender's"
+	gossipMissed = "gossip skips a member that is not yet verified, and the next push/pull is over 30 s away"
+	earlyMissed  = "a new member gets Missed when a sender returns from a partition"
 )
 
 // knownDays are the days in testdata, with the failure that some of their runs have.
@@ -32,9 +29,6 @@ var knownDays = []struct{ file, cause string }{
 	{"26.txt", ignoredNew},
 	{"179878492900008.txt", gossipMissed},
 	{"12310096.txt", earlyMissed},
-	{"12310160.txt", missedDead},
-	{"12310176.txt", missedDead},
-	{"12310080.txt", staleSuspicion},
 }
 
 var knownFlag = flag.Bool("known", false, "run the days of the known failures, which takes minutes")
@@ -144,51 +138,4 @@ func (w *world) sentApartBeforeStart(r *replica, from string) *write {
 
 func separates(f scenario.Fault, a, b *replica) bool {
 	return f.Verb == "partition" && slices.Contains(f.Nodes, a.host) != slices.Contains(f.Nodes, b.host)
-}
-
-// missedDeadMessage reports whether the replica at waits for the end of its own suspicion of a
-// stopped member that most others have removed, and has not been healthy ever since that stop.
-func (w *world) missedDeadMessage(at, r *replica) bool {
-	wasAway := r.ended != never && !w.staysHealthy(at, r.stopping)
-	_, isSuspected := w.suspectedSince(at, r)
-	return wasAway && isSuspected && w.mostSee(r, func(p *peer) bool { return p.node == nil })
-}
-
-// missedRefutation reports whether the replica at still has a suspicion from a partition, although
-// most others give the member keys again.
-func (w *world) missedRefutation(at, r *replica) bool {
-	since, isSuspected := w.suspectedSince(at, r)
-	if !isSuspected {
-		return false
-	}
-	const gossipTime = 30 * time.Second // for which the suspect messages of the other side arrive
-	isFromPartition := slices.ContainsFunc(w.faults(since-gossipTime), func(f scenario.Fault) bool {
-		return f.Verb == "partition" && len(f.Nodes) > 1 && f.At <= since
-	})
-	return isFromPartition && w.mostSee(r, func(p *peer) bool { return p.hasKeys })
-}
-
-// suspectedSince reports whether the replica at has r as a suspect without keys, and not for longer
-// than an unconfirmed suspicion and its last ping take.
-func (w *world) suspectedSince(at, r *replica) (since time.Duration, ok bool) {
-	p := at.peer(r)
-	if p.node == nil || p.node.State != memberlist.StateSuspect || p.hasKeys {
-		return 0, false
-	}
-	why, _ := at.list.Explain(r.name)
-	since = why.Since.Sub(w.began)
-	scale := max(1, math.Log10(float64(len(w.byName))))
-	intervals := math.Ceil(scale * float64(at.conf.SuspicionMult*at.conf.SuspicionMaxTimeoutMult))
-	return since, w.now()-since <= time.Duration(intervals+2)*at.conf.ProbeInterval
-}
-
-// mostSee reports whether most running replicas see r in that way.
-func (w *world) mostSee(r *replica, holds func(*peer) bool) bool {
-	all, count := w.running(), 0
-	for _, at := range all {
-		if holds(at.peer(r)) {
-			count++
-		}
-	}
-	return 2*count > len(all)
 }

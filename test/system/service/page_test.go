@@ -25,6 +25,7 @@ const (
 	staysGone    = "page: a member stays gone"
 	metaKnown    = "page: metadata is known"
 	metaSurvives = "page: metadata after an outage"
+	caughtUp     = "page: a missed change is known"
 	noOldEvent   = "page: no old event"
 	delivered    = "page: a message arrives"
 	neverMissed  = "page: no call of Missed"
@@ -39,7 +40,6 @@ const (
 const (
 	deliveryTime = 30 * time.Second
 	oldAge       = 10 * time.Second // of an event at the start of a process
-	flapTime     = 10 * time.Minute
 )
 
 // ledger is what the page's checks remember.
@@ -53,7 +53,6 @@ type ledger struct {
 	holder     *replica      // of token
 	ledAt      time.Duration // when there was a leader last
 	reported   bool          // the present partition
-	hidden     time.Duration // when flap damping last hid a healthy replica
 }
 
 type delivery struct {
@@ -118,9 +117,7 @@ func (w *world) checkFailed(at *replica, relies bool) {
 		}
 		isDue := p.failed.overdue(now, relies && hasFailed, limit)
 		isKept := isDue && (p.node != nil || p.hasKeys)
-		if isKept && w.missedDeadMessage(at, r) {
-			w.noteKnown(missedDead, "%v keeps %v", at, r)
-		} else if isKept {
+		if isKept {
 			w.violate(removed, "%v has stopped or is cut off, and %v still has it: in Members %v, in ring %v", r, at, p.node != nil, p.hasKeys)
 		}
 	}
@@ -129,7 +126,7 @@ func (w *world) checkFailed(at *replica, relies bool) {
 
 // checkMembers checks that Members and ring of the replica at have the healthy ones, with their metadata.
 func (w *world) checkMembers(at *replica, isHealthy []bool) {
-	now, usualLimit := w.now(), w.limit(30*time.Second, time.Minute)
+	now, limit := w.now(), w.limit(30*time.Second, time.Minute)
 	var shown, kept, changed share
 	for _, r := range w.replicas {
 		if r == at || r.replaced {
@@ -142,28 +139,28 @@ func (w *world) checkMembers(at *replica, isHealthy []bool) {
 			shown.count(mustShow)
 			kept.count(p.listedHealthy)
 		}
-		isMissing := mustShow && (p.node == nil || !p.hasKeys)
-		limit := usualLimit
-		if isMissing && at.failures[r.name] >= 3 {
-			limit = flapTime
-		}
+		isMissing := mustShow && (p.node == nil || !p.hasKeys) && !w.mayBeHeld(r, at, now)
 		if p.missing.overdue(now, isMissing, limit) {
 			w.violate(listed, "%v is healthy, and %v has it: in Members %v, in ring %v", r, at, p.node != nil, p.hasKeys)
-		} else if isMissing {
-			w.ledger.hidden = now
 		}
 
 		if r.stopping == never && r.version != nil {
 			changed.count(p.listedHealthy)
 		}
 		isOutdated := p.listedHealthy && !bytes.Equal(versionOf(p.node), r.version)
-		if p.outdated.overdue(now, isOutdated, usualLimit) {
+		if p.outdated.overdue(now, isOutdated, limit) {
 			w.violate(metaKnown, "%v has the metadata %q, and %v lists it with %q", r, r.version, at, versionOf(p.node))
 		}
 	}
 	w.shares.add(listed, shown)
 	w.shares.add(neverRemoved, kept)
 	w.shares.add(metaKnown, changed)
+}
+
+// mayBeHeld reports whether flap damping may hide a restarted replica at that time. After a fault
+// the hold passes while the member is still unhealthy, but a new process is healthy at once.
+func (w *world) mayBeHeld(r, at *replica, when time.Duration) bool {
+	return when < r.joined+time.Minute && w.hasFlapped(r, at)
 }
 
 // checkRemoval follows the event that the replica at has removed a member.
@@ -364,13 +361,6 @@ func (w *world) checkKeyStep(at *replica, began time.Duration, keys [][]byte) {
 // problemTime is how long a problem code may take to begin or to end.
 func (w *world) problemTime() time.Duration { return w.limit(3*time.Minute, 5*time.Minute) }
 
-// mayReportHiding reports whether a replica may still report that flap damping hides it. It is healthy a minute after
-// the last fault.
-func (w *world) mayReportHiding(r *replica) bool {
-	hasFlapped := slices.ContainsFunc(w.running(), func(at *replica) bool { return w.hasFlapped(r, at) })
-	return hasFlapped && w.now() < w.lastWork+time.Minute+flapTime
-}
-
 // checkProblems also has the finer checks that need the problems.
 func (w *world) checkProblems() {
 	since, all := w.now()-w.problemTime(), w.running()
@@ -394,9 +384,7 @@ func (w *world) checkProblems() {
 	for _, r := range all {
 		for _, p := range r.list.Status().Problems() {
 			namesSplit = namesSplit || slices.Contains([]string{"isolated", "join-failed", "no-seed", "seed-missing"}, p.Code)
-			if p.Code != "not-listed" || !w.mayReportHiding(r) {
-				problems = append(problems, fmt.Sprintf("%v has %v", r, p))
-			}
+			problems = append(problems, fmt.Sprintf("%v has %v", r, p))
 		}
 	}
 	if isWhole && len(problems) > 0 {

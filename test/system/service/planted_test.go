@@ -72,6 +72,15 @@ var planted = []struct {
 		Old:  "c.events.ignoreBefore(times.Event + 1)",
 		New:  "c.events.ignoreBefore(times.Event + 1); if unmended { c.events.ignoreBefore(times.Event + 3) }",
 	}}},
+	{"member lists are not repaired", 18, caughtUp, []unmend.Edit{{
+		File: "internal/swim/reconcile/checksum.go",
+		Old:  "if !lasts || r.Checksum() == 0 {",
+		New:  "if !lasts || r.Checksum() == 0 || unmended {",
+	}, {
+		File: "internal/swim/core/suspicion_missed.go",
+		Old:  "!c.p.Has(swim.MechChecksum) {",
+		New:  "!c.p.Has(swim.MechChecksum) || unmended {",
+	}}},
 	{"a constant token", 1, higherToken, []unmend.Edit{{
 		File: "view/own.go",
 		Old:  "err = f(held, mine.token)",

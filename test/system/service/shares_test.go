@@ -16,6 +16,7 @@ var checks = []struct{ name, of string }{
 	{staysGone, "removals of a stopped member"},
 	{metaKnown, "seconds of a member and a changed one"},
 	{metaSurvives, "deliveries"},
+	{caughtUp, "outages of a receiver"},
 	{noOldEvent, "starts with ignoreOld"},
 	{delivered, "deliveries"},
 	{neverMissed, "seconds of a member"},
