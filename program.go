@@ -154,10 +154,9 @@ func (p *program) TakeMessage(msg []byte) (held peek.Held, taken bool) {
 }
 
 // Release runs inside a life.Call, like NotifyMsg.
-func (p *program) Release(held peek.Held) {
-	if d, ok := p.config.Delegate.(peek.PacketLayer); ok {
-		d.Release(held)
-	}
+func (p *program) Release() (more bool) {
+	d, ok := p.config.Delegate.(peek.PacketLayer)
+	return ok && d.Release()
 }
 
 // EndSilence passes a gap between two packets on to a layer, unless the probes are too rare to fill it.

@@ -39,9 +39,6 @@ func (q *backlog) release(n int) bool {
 
 // pop returns nil if no message is due.
 func (q *backlog) pop() *record {
-	if len(q.records) == 0 {
-		q.records = nil
-	}
 	if q.due == 0 {
 		return nil
 	}
@@ -49,6 +46,9 @@ func (q *backlog) pop() *record {
 	r := q.records[0]
 	q.records[0] = nil
 	q.records = q.records[1:]
+	if len(q.records) == 0 {
+		q.records = nil
+	}
 	q.bytes -= r.cost()
 	return r
 }

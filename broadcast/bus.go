@@ -20,9 +20,10 @@ var ErrQueueFull = errors.New("broadcast: the queue is full")
 // before Create has returned, and at the same time as each other.
 type Options struct {
 	// Receive gets a message of another member, and may keep it. The calls come one at a time,
-	// where those of Delegate.NotifyMsg do. Further messages wait in Stats.Backlog, and direct
-	// messages overtake them if there are over 32. From 8,000 on, the senders slow down to 200
-	// packets a second. If Receive is slower still, the backlog fills: beyond 16 MiB, counting 240
+	// where those of Delegate.NotifyMsg do, so a slow call delays both. Further messages wait in
+	// Stats.Backlog, and direct messages overtake them if there are over 32. From 8,000 on, the
+	// senders slow down to 200 packets a second, which hold 200 messages of 1,000 bytes, or about
+	// 5,000 of 20 bytes. If Receive is slower still, the backlog fills: beyond 16 MiB, counting 240
 	// bytes and the sender's name with each message, further ones cause Missed.
 	Receive func(from string, msg []byte)
 

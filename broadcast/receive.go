@@ -55,8 +55,16 @@ func (d delegate) TakeMessage(msg []byte) (held peek.Held, taken bool) {
 	return d.bus.enqueue(d.bus.handle(records), (*backlog).hold), true
 }
 
-// Release implements peek.PacketLayer.
-func (d delegate) Release(held peek.Held) { d.bus.release(held) }
+// Release implements peek.PacketLayer. A repair over TCP can make many messages due during the
+// call. These need further turns, or direct messages would wait for all of them.
+func (d delegate) Release() (more bool) {
+	b := d.bus
+	if !b.makeDue(1) || !b.takeTurn() {
+		return false
+	}
+	b.receiveNext()
+	return b.makeDue(0)
+}
 
 // NotifyMsg gets the packets of the Bus that TakeMessage has not taken, such as those that come over TCP.
 func (d delegate) NotifyMsg(msg []byte) {
@@ -104,21 +112,22 @@ func (b *Bus) enqueue(messages []*record, add func(*backlog, *record) bool) (hel
 	return held
 }
 
-// release makes so many of the held messages due, and calls Receive for all that are. If another goroutine is in a
-// call, that one does it. So there is one call at a time, and no repair over TCP waits on a goroutine of its own.
+// release makes so many of the held messages due, and calls Receive for all that are.
 func (b *Bus) release(held peek.Held) {
 	for isDue := b.makeDue(held); isDue && b.takeTurn(); isDue = b.makeDue(0) {
-		b.receiveAll()
+		b.receiveNext()
 	}
 }
 
-// makeDue reports whether any message is due.
+// makeDue makes so many of the held messages due, and reports whether any message is.
 func (b *Bus) makeDue(held peek.Held) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.backlog.release(int(held))
 }
 
+// takeTurn fails if another goroutine is in a call of Receive, which then sees to the due messages.
+// So there is one call at a time, and no repair over TCP waits on a goroutine of its own.
 func (b *Bus) takeTurn() bool {
 	select {
 	case b.receiving <- struct{}{}:
@@ -128,10 +137,10 @@ func (b *Bus) takeTurn() bool {
 	}
 }
 
-// receiveAll must follow takeTurn.
-func (b *Bus) receiveAll() {
+// receiveNext must follow takeTurn.
+func (b *Bus) receiveNext() {
 	defer func() { <-b.receiving }()
-	for r := b.nextMessage(); r != nil; r = b.nextMessage() {
+	if r := b.nextMessage(); r != nil {
 		b.options.Receive(r.name, bytes.Clone(r.payload))
 	}
 }
@@ -146,7 +155,7 @@ func (b *Bus) nextMessage() *record {
 	default:
 	}
 	r := b.backlog.pop()
-	if r == nil {
+	if b.backlog.due == 0 {
 		wake(b.counted)
 	}
 	return r

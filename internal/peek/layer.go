@@ -7,9 +7,9 @@ type PacketLayer interface {
 	// hold. The layer bounds these. TakeMessage does not keep msg, does not wait, and calls no code of the program.
 	TakeMessage(msg []byte) (held Held, taken bool)
 
-	// Release lets the layer make so many of those calls. It runs where NotifyMsg would have got
-	// msg, and in the same order unless many calls are held.
-	Release(Held)
+	// Release lets the layer make one of those calls. It runs where NotifyMsg would have got msg,
+	// and in the same order unless many calls are held. more asks for a further Release.
+	Release() (more bool)
 }
 
 // Held is a number of calls.

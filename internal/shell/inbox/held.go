@@ -35,15 +35,14 @@ func (b *Inbox) Hold(held peek.Held) {
 	b.unlockAndDeliver()
 }
 
-// letPass returns how many of the n messages that follow the taken ones go before the next call.
-func (h *heldCalls) letPass(taken uint64, n int) int {
-	switch {
-	case h.count == 0 || h.count > maxInOrder:
-		return n
-	case h.isDue(taken):
-		return 0
+// messageIsNext reports whether a message waits, and goes before the next held call. A message
+// that waits for an event overtakes no call, because that event may wait for the calls.
+func (q *messageQueue) messageIsNext(events *wait.Progress) bool {
+	if q.queue.Len() == 0 {
+		return false
 	}
-	return min(n, int(h.queue.First().behind-taken))
+	mayOvertake := q.held.count > maxInOrder && events.IsDone(q.queue.First().after)
+	return mayOvertake || !q.held.isDue(q.taken)
 }
 
 // isDue reports whether a call waits, and all messages before it are among the taken ones.

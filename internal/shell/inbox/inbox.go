@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -31,7 +30,7 @@ type Program interface {
 	NotifyMsg(msg []byte)
 
 	// Release is that of peek.PacketLayer, and is called like NotifyMsg.
-	Release(peek.Held)
+	Release() (more bool)
 }
 
 // Settings read the Config.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -23,7 +22,7 @@ type idleProgram struct {
 
 func (idleProgram) Wants(swim.NoticeKind) bool { return false }
 func (p idleProgram) HasDelegate() bool        { return p.delegate }
-func (idleProgram) Release(peek.Held)          {}
+func (idleProgram) Release() bool              { return false }
 func (idleProgram) NotifyMsg([]byte)           {}
 
 // newInbox returns the Inbox of the node "a", whose grace period takes a second.

@@ -113,7 +113,7 @@ func (b *Inbox) messageLoop() {
 	var hand batch
 	var passed uint64 // the newest event that this loop has waited for
 	for {
-		n := b.messages.take(&hand)
+		n := b.messages.take(&hand, &b.events.progress)
 		if n == 0 {
 			return
 		}
@@ -140,7 +140,9 @@ func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 			switch {
 			case b.life.Closing():
 			case msgs[0].isHeld:
-				b.program.Release(1)
+				if more := b.program.Release(); more {
+					b.Hold(1)
+				}
 			default:
 				b.program.NotifyMsg(msgs[0].buf)
 			}
@@ -162,15 +164,15 @@ type batch [messageBatch + 1]queuedMessage
 
 // take moves the oldest messages into hand and returns how many. If it returns 0, the
 // calling messageLoop must end, because the next message starts another one.
-func (q *messageQueue) take(hand *batch) int {
+func (q *messageQueue) take(hand *batch, events *wait.Progress) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n := q.held.letPass(q.taken, min(messageBatch, q.queue.Len()))
-	for i := range n {
-		q.queue.PopInto(&hand[i])
-		q.bytes -= len(hand[i].buf)
+	n := 0
+	for ; n < messageBatch && q.messageIsNext(events); n++ {
+		q.queue.PopInto(&hand[n])
+		q.bytes -= len(hand[n].buf)
+		q.taken++
 	}
-	q.taken += uint64(n)
 	if q.held.isDue(q.taken) {
 		hand[n] = q.held.pop()
 		n++

@@ -1,0 +1,92 @@
+package broadcast
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+// callCounter counts the calls of Receive, and notes that count at a direct message and at a leave.
+type callCounter struct {
+	memberlist.NopDelegate
+	received, atDirect, atLeave atomic.Int32
+}
+
+func (d *callCounter) NotifyMsg([]byte)              { d.atDirect.Store(d.received.Load()) }
+func (d *callCounter) NotifyLeave(*memberlist.Node)  { d.atLeave.Store(d.received.Load()) }
+func (d *callCounter) NotifyJoin(*memberlist.Node)   {}
+func (d *callCounter) NotifyUpdate(*memberlist.Node) {}
+
+// slowAtN2 is a cluster in which n1 broadcasts, n2 has a slow Receive, and n3 sends direct messages.
+type slowAtN2 struct {
+	*memberlisttest.Cluster[*Bus]
+	callCounter
+	t *testing.T
+}
+
+func newSlowAtN2(t *testing.T, takes time.Duration) *slowAtN2 {
+	c := &slowAtN2{t: t}
+	c.Cluster = memberlisttest.NewClusterOf(t, 3, func(conf *memberlist.Config) (*Bus, error) {
+		if conf.Name != "n2" {
+			return Create(conf, Options{})
+		}
+		conf.Delegate, conf.Events = &c.callCounter, &c.callCounter
+		return Create(conf, Options{Receive: func(string, []byte) {
+			c.received.Add(1)
+			time.Sleep(takes)
+		}})
+	})
+	return c
+}
+
+func (c *slowAtN2) broadcast(count int) {
+	for range count {
+		if err := c.Member("n1").Send(make([]byte, 20)); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+func (c *slowAtN2) sendDirect() {
+	to := c.Member("n2").Memberlist().LocalNode()
+	if err := c.Member("n3").Memberlist().SendBestEffort(to, []byte("direct")); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func TestDirectMessageDoesNotHoldUpTheBroadcastsBeforeALeave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newSlowAtN2(t, time.Millisecond/2)
+		c.broadcast(100)
+		time.Sleep(25 * time.Millisecond)
+		go c.Member("n1").Memberlist().Leave(time.Second)
+		time.Sleep(time.Millisecond)
+		c.sendDirect()
+		time.Sleep(5 * time.Second)
+		if got := c.atLeave.Load(); got != 100 {
+			t.Errorf("NotifyLeave has come after %d of 100 messages", got)
+		}
+	})
+}
+
+func TestDirectMessageOvertakesARepairOverTCP(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newSlowAtN2(t, 20*time.Millisecond)
+		c.broadcast(1000)
+		time.Sleep(time.Second)
+		c.Network.SetLink(memberlisttest.Any, "n2", memberlisttest.Faults{Loss: 1})
+		c.broadcast(3000)
+		time.Sleep(9 * time.Second)
+		c.Network.ResetLink(memberlisttest.Any, "n2")
+		before := c.received.Load()
+		c.sendDirect()
+		time.Sleep(100 * time.Second)
+		if waited := c.atDirect.Load() - before; waited < 0 || waited > 3 || c.received.Load() != 4000 {
+			t.Errorf("the direct message has waited for %d of %d calls", waited, c.received.Load())
+		}
+	})
+}
