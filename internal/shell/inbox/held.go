@@ -25,14 +25,29 @@ type hold struct {
 // Hold queues the calls that a peek.PacketLayer holds. They do not count towards
 // Config.HandoffQueueDepth, because the layer bounds them. held must be positive.
 func (b *Inbox) Hold(held peek.Held) {
+	b.messages.mu.Lock()
+	b.pushHold(held)
+	b.unlockAndDeliver()
+}
+
+// release lets the layer make one call, and queues another one if the layer asks for that. Only
+// messageLoop calls release, so no loop has to be started.
+func (b *Inbox) release() {
+	if more := b.program.Release(); more {
+		b.messages.mu.Lock()
+		defer b.messages.mu.Unlock()
+		b.pushHold(1)
+	}
+}
+
+// pushHold needs the lock of the message queue.
+func (b *Inbox) pushHold(held peek.Held) {
 	q, after := &b.messages, b.events.progress.Last()
-	q.mu.Lock()
 	if !q.stopped {
 		q.held.queue.Push(hold{calls: held, behind: q.taken + uint64(q.queue.Len()), after: after})
 		q.held.count += held
 		q.progress.Push(int(held))
 	}
-	b.unlockAndDeliver()
 }
 
 // messageIsNext reports whether a message waits, and goes before the next held call. A message

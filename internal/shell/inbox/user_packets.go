@@ -140,9 +140,7 @@ func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 			switch {
 			case b.life.Closing():
 			case msgs[0].isHeld:
-				if more := b.program.Release(); more {
-					b.Hold(1)
-				}
+				b.release()
 			default:
 				b.program.NotifyMsg(msgs[0].buf)
 			}
