@@ -35,6 +35,12 @@ func TestChecksumsInMixedCluster(t *testing.T) {
 				defer c.close()
 				c.plan[1].refuses = tt.refused
 				c.start()
+				// v0.7.0 passes on no cluster id, so a later meeting would cause the push/pulls of a merger.
+				for _, n := range c.of(ours)[1:] {
+					if err := n.join(c.of(ours)[0].addr()); err != nil {
+						t.Fatal(err)
+					}
+				}
 				c.joinFirst(c.nodes[1:]...)
 				c.eventually(10*c.unit, "join", agree(c.nodes))
 				c.joinFirst(c.add(theirs, c.setup("late", false)))

@@ -50,7 +50,10 @@ func TestListsThatNeverAgreeCostFewConnections(t *testing.T) {
 				})
 				time.Sleep(5 * time.Second)
 				c.Add("new")
-				synctest.Wait() // for the push/pulls of the join
+				time.Sleep(450 * time.Millisecond) // the join's push/pulls are over, and no repair is due yet
+				if tt.refusers == 0 {
+					c.Wait()
+				}
 				c.Network.SetLink(fmt.Sprint("n", size), memberlisttest.Any, memberlisttest.Faults{BlockStreams: tt.blocked})
 				before := map[string]uint64{}
 				for i := range size {
