@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
+	"os"
 	"strings"
 )
 
@@ -35,6 +36,19 @@ func ParseSerfKey(text string) ([]byte, error) {
 // private key in PEM form, without its first line or in base64 once more.
 func LooksLikeKey(path string) bool {
 	_, err := ParseKey(path)
+	isClusterKey := err == nil && !beginsWithFolder(path)
 	const ed25519, dashes = "MC4CAQAwBQYDK2Vw", "LS0tLS1CRUdJTi" // how PKCS #8 and "-----BEGIN " begin in base64
-	return err == nil || strings.Contains(path, "-----BEGIN ") || strings.HasPrefix(path, ed25519) || strings.HasPrefix(path, dashes)
+	return isClusterKey || strings.Contains(path, "-----BEGIN ") || strings.HasPrefix(path, ed25519) || strings.HasPrefix(path, dashes)
+}
+
+// beginsWithFolder reports whether path is absolute, and its first folder exists. Any path of 22, 32
+// or 43 letters, digits and slashes is also a key in base64, but hardly any key begins with "/var/".
+func beginsWithFolder(path string) bool {
+	rest, isAbsolute := strings.CutPrefix(path, "/")
+	folder, _, hasFolder := strings.Cut(rest, "/")
+	if !isAbsolute || !hasFolder || folder == "" {
+		return false
+	}
+	info, err := os.Stat("/" + folder)
+	return err == nil && info.IsDir()
 }
