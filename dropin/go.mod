@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.25.0
 
-require github.com/swimguard/memberlist v0.0.0-20270101105231-22a5274c42b9
+require github.com/swimguard/memberlist v0.0.0-20270101120539-9d0082812aef
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect
