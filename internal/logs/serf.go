@@ -64,6 +64,6 @@ var (
 		"Check that `SnapshotPath` names the right file, and the disk.")
 	SerfSnapshotNotCopied = event(warn, "snapshot has bad lines and no copy",
 		"Skipped lines of the snapshot {path} that cannot be read: {count}. The old file could not be copied: {err}",
-		"The old file could not be copied, so the skipped lines will be lost.",
+		"If the file names a living member, the skipped lines will be lost. Otherwise it may be another program's, and no snapshot is written until it can be copied, or is deleted.",
 		"Look at the error: free space on the disk, or correct the permissions.")
 )

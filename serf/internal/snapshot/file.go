@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"sync"
@@ -27,7 +26,8 @@ type File struct {
 	pending []byte // lines for the next Flush
 	rewrite bool   // lines are missing in the file and in pending
 
-	size int64 // of the whole lines in the file; belongs to the caller of Flush
+	size      int64 // of the whole lines in the file; belongs to the caller of Flush
+	needsCopy bool  // before the file is overwritten; belongs to the caller of Flush
 
 	changed  chan struct{}
 	watched  message.Times // belongs to the caller of WatchClocks
@@ -51,7 +51,8 @@ type Damage struct {
 	CopyErr error // why there is no copy of the file
 }
 
-// Open reads or creates a snapshot. It tries to keep a copy of a damaged file.
+// Open reads or creates a snapshot. It tries to keep a copy of a damaged file. If that fails and
+// the file names no living member, Flush overwrites it only after it has made the copy.
 func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damage, err error) {
 	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
 	f.changed, f.requests = make(chan struct{}, 1), make(chan chan struct{})
@@ -79,13 +80,23 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 		return nil, bad, fmt.Errorf("failed to read snapshot: %w", err)
 	}
 	if bad.Lines > 0 { // the path may name another program's file
-		bad.CopyErr = safefile.ReplaceFrom(path+".bad", io.NewSectionReader(in, 0, info.Size()), 0o600)
-		if bad.CopyErr != nil && len(f.state.Alive) == 0 {
-			return nil, bad, fmt.Errorf("%s is no snapshot, and could not be copied: %w", path, bad.CopyErr)
-		}
+		bad.CopyErr = f.keepCopy()
+		f.needsCopy = bad.CopyErr != nil && len(f.state.Alive) == 0
 		f.rewrite = true
 	}
 	return f, bad, nil
+}
+
+// keepCopy copies the file to one with the suffix .bad, unless it has been deleted.
+func (f *File) keepCopy() error {
+	in, err := os.Open(f.path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer in.Close()
+	return safefile.ReplaceFrom(f.path+".bad", in, 0o600)
 }
 
 func (f *File) Path() string { return f.path }
@@ -191,6 +202,12 @@ const (
 // Flush brings the file up to date, and returns when the disk has it. After an error, the next call
 // writes everything anew. Calls must not overlap.
 func (f *File) Flush() (Written, error) {
+	if f.needsCopy {
+		if err := f.keepCopy(); err != nil {
+			return Nothing, fmt.Errorf("the file is no snapshot, and stays until it can be copied or is deleted: %w", err)
+		}
+		f.needsCopy = false
+	}
 	info, err := os.Stat(f.path)
 	f.mu.Lock()
 	lines, intact := f.pending, err == nil && info.Size() == f.size && !f.rewrite

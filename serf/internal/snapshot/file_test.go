@@ -148,3 +148,31 @@ func TestForeignFileIsKept(t *testing.T) {
 		}
 	}
 }
+
+func TestForeignFileIsNotOverwrittenWithoutACopy(t *testing.T) {
+	for _, text := range []string{"port: 80\n", strings.Repeat("\x00", 300)} {
+		for _, deleted := range []bool{false, true} {
+			path := filepath.Join(t.TempDir(), "snapshot")
+			must(t, os.WriteFile(path, []byte(text), fileMode))
+			must(t, os.MkdirAll(filepath.Join(path+".bad", "in the way"), 0o700))
+			f, _, err := Open(path, 1, false)
+			must(t, err)
+			f.Alive("a", "10.0.0.1:1")
+			_, err = f.Flush()
+			if kept, _ := os.ReadFile(path); err == nil || string(kept) != text {
+				t.Errorf("the file has %q after Flush returned %v", kept, err)
+			}
+
+			if deleted {
+				must(t, os.Remove(path))
+			} else {
+				must(t, os.RemoveAll(path+".bad"))
+			}
+			flush(t, f)
+			flush(t, f) // must not copy the new file
+			if kept, err := os.ReadFile(path + ".bad"); !deleted && string(kept) != text {
+				t.Errorf("the copy has %q: %v", kept, err)
+			}
+		}
+	}
+}

@@ -125,7 +125,7 @@ func (r rehearsal) snapshot() error {
 	}
 	opened.Wait()
 	if err := mayReplace(path + ".bad"); err != nil && !isMissing(copied+".bad") && len(opened.AliveNodes()) == 0 {
-		r.wouldFail(fmt.Errorf("%s is no snapshot, and could not be copied: %w", path, err))
+		r.log.Warn(fmt.Sprintf("%s is no snapshot, and could not be copied, so none would be written: %v", path, err))
 		return nil
 	}
 	for line := range strings.Lines(lines.String()) {
