@@ -116,11 +116,7 @@ func (l *Logger) write(level slog.Level, line *Line, values []any) {
 	attrs := line.attributes(values)
 	if l.slog == nil {
 		text := prefix(level) + l.Layer + ": " + line.text(attrs)
-		if l.out.Flags()&(log.Lshortfile|log.Llongfile) != 0 {
-			_ = l.out.Output(callers, text) // finds the code that logs on the stack of this goroutine
-			return
-		}
-		l.hand(line, func() { _ = l.out.Output(0, text) })
+		l.hand(line, prepare(l.out, callers, text))
 		return
 	}
 	ctx := context.Background()
