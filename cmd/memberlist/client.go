@@ -19,6 +19,7 @@ import (
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 	"github.com/swimguard/memberlist/internal/httpapi"
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
@@ -77,6 +78,7 @@ func (c *client) notAnAgent(answer any) error {
 }
 
 // open sends a request such as "GET /v1/info", and returns the body of a successful answer.
+// The agent's warning, if any, goes to standard error.
 func (c *client) open(ctx context.Context, request string, body any) (io.ReadCloser, error) {
 	if err := c.connect(); err != nil {
 		return nil, err
@@ -98,6 +100,9 @@ func (c *client) open(ctx context.Context, request string, body any) (io.ReadClo
 	if err != nil {
 		return nil, c.noAnswer(err)
 	} else if answer.StatusCode == http.StatusOK {
+		if warning := answer.Header.Get(httpapi.WarningHeader); warning != "" {
+			fmt.Fprintln(c.err, "warning:", human.Text(warning))
+		}
 		return answer.Body, nil
 	}
 	defer answer.Body.Close()

@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/human"
 )
 
 // writeTimeout is how long a client may take to read an answer, or one event of a stream.
@@ -64,15 +65,31 @@ func Header(w http.ResponseWriter, status int, contentType string) {
 	w.WriteHeader(status)
 }
 
+// WarningHeader has the Warning of a Warned.
+const WarningHeader = "Memberlist-Warning"
+
+// Warned is the answer of a Func that has succeeded, perhaps with a flaw that the user must know.
+type Warned struct {
+	Body    any
+	Warning error // may be nil
+}
+
 // Func is a handler that answers with one JSON value.
 type Func func(*http.Request) (any, error)
 
 func (f Func) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if body, err := f(r); err != nil {
+	body, err := f(r)
+	if err != nil {
 		Fail(w, err)
-	} else {
-		write(w, http.StatusOK, body)
+		return
 	}
+	if warned, ok := body.(Warned); ok {
+		body = warned.Body
+		if warned.Warning != nil {
+			w.Header().Set(WarningHeader, human.Text(warned.Warning.Error()))
+		}
+	}
+	write(w, http.StatusOK, body)
 }
 
 // Stream is a handler that answers with server-sent events. Its error reaches the client only before the first event.

@@ -227,9 +227,9 @@ func (a *Agent) run() error {
 	if a.node != nil {
 		nameTaken = a.node.ShutdownCh()
 	}
-	reload := func() (r reloadResult) {
+	reload := func() reloadResult {
 		a.console.say("==> Reloading configuration...")
-		r.waiting, r.err = a.reload()
+		r := a.reload()
 		if r.err != nil {
 			a.log.Error("reloading has failed", "err", r.err)
 			a.reloads.failure.Store(backport.New(r.err.Error()))

@@ -26,41 +26,44 @@ func (r *reloads) serve(request *http.Request) (any, error) {
 	case <-request.Context().Done():
 		return nil, request.Context().Err()
 	}
-	switch got := <-result; {
-	case got.err != nil:
+	got := <-result
+	if got.err != nil {
 		return nil, httpapi.Errorf(http.StatusConflict, "%v", got.err)
-	case len(got.waiting) > 0:
-		return Done{"reloaded; a restart is needed for -" + strings.Join(got.waiting, ", -")}, nil
 	}
-	return Done{"reloaded"}, nil
+	text := "reloaded"
+	if len(got.waiting) > 0 {
+		text += "; a restart is needed for -" + strings.Join(got.waiting, ", -")
+	}
+	return httpapi.Warned{Body: Done{text}, Warning: got.unsaved}, nil
 }
 
 type reloadResult struct {
 	waiting []string // the changed flags that take a restart
+	unsaved error    // as in tagChange
 	err     error
 }
 
 // reload is what SIGHUP does. Wrong settings change nothing, because Load and SetSealPolicy refuse them before
 // the first change.
-func (a *Agent) reload() (waiting []string, _ error) {
+func (a *Agent) reload() (result reloadResult) {
 	next, err := load(a.o.args, a.o.lookupEnv, a.o.serf.named)
 	if err != nil {
-		return nil, err
+		return reloadResult{err: err}
 	}
 	next.plain = next.plain || a.o.followed
 	if next.plain != a.o.plain || next.keyFile != a.o.keyFile || (next.key == "") != (a.o.key == "") {
-		return nil, errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")
+		return reloadResult{err: errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")}
 	}
 	if next.plaintext != a.o.plaintext || next.lockKeys != a.o.lockKeys { // after "reloaded" the operator would rely on them
-		return nil, errors.New("a change of -plaintext or -lock-keys takes a restart")
+		return reloadResult{err: errors.New("a change of -plaintext or -lock-keys takes a restart")}
 	}
 	if !a.o.plain { // only this goroutine changes the configured tags
 		if size := rebase(a.node.LocalMember().Tags, a.tags.configured, next.tags).size(); size > memberlist.MetaMaxSize {
-			return nil, fmt.Errorf("-tag: with those that the subcommand tags has set, the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)
+			return reloadResult{err: fmt.Errorf("-tag: with those that the subcommand tags has set, the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)}
 		}
 	}
 	if err := a.list.SetSealPolicy(next.seal); err != nil {
-		return nil, fmt.Errorf("-seal: %w", err)
+		return reloadResult{err: fmt.Errorf("-seal: %w", err)}
 	}
 	a.seal.Store(uint32(next.seal))
 	before := a.current.Swap(next)
@@ -75,14 +78,16 @@ func (a *Agent) reload() (waiting []string, _ error) {
 	default:
 		old := keyIDs(a.o.Config.Keyring)
 		if err := a.o.Config.Keyring.SetKeys(next.Config.Keyring.GetKeys()); err != nil {
-			return nil, err
+			return reloadResult{err: err}
 		}
 		a.logKeyChange(old, keyIDs(next.Config.Keyring))
 	}
 	if !a.o.plain { // after the keys, because this can take seconds, in which a member may change the keys
-		if err := a.tags.reconfigure(a.ctx, next.tags); err != nil {
-			return nil, err
+		changed, err := a.tags.reconfigure(a.ctx, next.tags)
+		if err != nil {
+			return reloadResult{err: err}
 		}
+		result.unsaved = changed.unsaved
 	}
 	a.console.level.Set(next.level)
 	next.warnOfMistakes(a.log.Warn, a.o.mapMode)
@@ -95,10 +100,10 @@ func (a *Agent) reload() (waiting []string, _ error) {
 	for i, s := range next.Settings {
 		if (s.Value != a.o.Settings[i].Value || secretChanged[s.Name]) && !slices.Contains(reloaded, s.Name) {
 			a.log.Warn("a changed setting takes a restart", "setting", s.Name)
-			waiting = append(waiting, s.Name)
+			result.waiting = append(result.waiting, s.Name)
 		}
 	}
-	return waiting, nil
+	return result
 }
 
 func keyIDs(ring *memberlist.Keyring) (ids []memberlist.KeyID) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/keyfile/safefile"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/usertext"
@@ -107,7 +108,27 @@ type tagStore struct {
 	saved      tagFiles
 }
 
+// tagChange is the result of a change that is in effect.
+type tagChange struct {
+	tags    Tags
+	unsaved error // why -tags-file lacks the change
+}
+
 func (s *tagStore) serve(ctx context.Context, r TagsRequest) (any, error) {
+	changed, err := s.apply(ctx, r)
+	return httpapi.Warned{Body: changed.tags, Warning: changed.unsaved}, err
+}
+
+// serveRPC reports unsaved tags as an error, because Serf's RPC protocol has no warnings.
+func (s *tagStore) serveRPC(ctx context.Context, set map[string]string, remove []string) error {
+	changed, err := s.apply(ctx, TagsRequest{set, remove})
+	if changed.unsaved != nil {
+		return fmt.Errorf("the change is in effect, but %w", changed.unsaved)
+	}
+	return err
+}
+
+func (s *tagStore) apply(ctx context.Context, r TagsRequest) (tagChange, error) {
 	return s.change(ctx, func(tags Tags) Tags {
 		for _, key := range r.Delete {
 			delete(tags, key)
@@ -118,47 +139,58 @@ func (s *tagStore) serve(ctx context.Context, r TagsRequest) (any, error) {
 }
 
 // reconfigure takes the tags of the configuration as it is now, and what a user has changed in the file.
-func (s *tagStore) reconfigure(ctx context.Context, configured Tags) error {
+func (s *tagStore) reconfigure(ctx context.Context, configured Tags) (tagChange, error) {
 	var now tagFiles
-	_, err := s.change(ctx, func(tags Tags) Tags {
+	return s.change(ctx, func(tags Tags) Tags {
 		now, _ = readTagFiles(s.path) // read anew, because a change may have been saved since Load
 		if now.tags != nil {
 			tags = rebase(tags, s.saved.tags, now.tags)
 		}
 		return rebase(tags, s.configured, configured)
 	}, func() { s.configured, s.saved = configured, now })
-	return err
 }
 
 // change sets the tags that edit returns, which may modify its argument. Unless that fails, it calls done, which may be nil.
-func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()) (Tags, error) {
+func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()) (tagChange, error) {
 	select {
 	case s.turn <- struct{}{}:
 		defer func() { <-s.turn }()
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return tagChange{}, ctx.Err()
 	}
 	before := s.node.LocalMember().Tags
 	tags := edit(maps.Clone(before))
 	if !maps.Equal(before, tags) {
 		// After a timeout the tags have changed, and the members are still being told.
 		if err := s.node.SetTags(tags); err != nil && !errors.Is(err, memberlist.ErrTimeout) {
-			return tags, sendError(err)
+			return tagChange{}, sendError(err)
 		}
 	}
 	if done != nil {
 		done()
 	}
-	s.save(tags)
-	return tags, nil
+	return tagChange{tags, s.save(tags)}, nil
 }
 
-// save writes the files that differ. The base comes last, because rebase may be repeated after a power cut between the two.
-func (s *tagStore) save(tags Tags) {
+// save stores the tags. It logs a failure, and raises a problem that lasts until the next success.
+func (s *tagStore) save(tags Tags) error {
+	problems := problem.Of(s.node.Memberlist())
+	if err := s.writeFiles(tags); err != nil {
+		problems.Raise("tags", problem.Storage, "the tags are not saved: "+err.Error(), 0)
+		warnOfUnsavedTags(s.log, err)
+		return fmt.Errorf("%s: %w. %s", unsavedTags, err, unsavedTagsAdvice)
+	}
+	s.saved.faults = nil
+	problems.Clear("tags")
+	return nil
+}
+
+// writeFiles writes the files that differ. The base comes last, because rebase may be repeated after a power cut between the two.
+func (s *tagStore) writeFiles(tags Tags) error {
 	damaged := s.saved.faults != nil
 	needsNoFile := !damaged && s.saved.tags == nil && maps.Equal(tags, s.configured)
 	if s.path == "" || needsNoFile {
-		return
+		return nil
 	}
 	write := func(path string, saved *Tags, tags Tags) error {
 		tags = rebase(tags, nil, nil) // not nil, which would be written as null
@@ -176,15 +208,14 @@ func (s *tagStore) save(tags Tags) {
 	if err == nil && (damaged || !maps.Equal(s.saved.base, s.configured)) {
 		err = write(s.path+baseSuffix, &s.saved.base, s.configured)
 	}
-	if problems := problem.Of(s.node.Memberlist()); err == nil {
-		s.saved.faults = nil
-		problems.Clear("tags")
-	} else {
-		problems.Raise("tags", problem.Storage, "the tags are not saved: "+err.Error(), 0)
-		warnOfUnsavedTags(s.log, err)
-	}
+	return err
 }
 
+const (
+	unsavedTags       = "the tags are not saved, so a restart may bring older ones back"
+	unsavedTagsAdvice = "Repair the disk or the path of -tags-file, and reload the agent."
+)
+
 func warnOfUnsavedTags(log *slog.Logger, err error) {
-	log.Warn("the tags are not saved, so a restart may bring older ones back", "err", err, "advice", "Repair the disk or the path of -tags-file, and reload the agent.")
+	log.Warn(unsavedTags, "err", err, "advice", unsavedTagsAdvice)
 }
