@@ -22,10 +22,9 @@ type unheard struct {
 }
 
 type ownMessage struct {
-	queue   *queue
-	msg     []byte
-	sent    time.Time
-	expires time.Time // as in payload
+	payload
+	queue *queue
+	sent  time.Time
 }
 
 // awaitReturn follows the queueing of a message of this node.
@@ -34,7 +33,7 @@ func (c *Core) awaitReturn(now time.Time, q *queue, msg []byte, expires time.Tim
 	if len(u.messages) == maxUnheard || c.nobodyListens() {
 		return
 	}
-	u.messages = append(u.messages, ownMessage{q, msg, now, expires})
+	u.messages = append(u.messages, ownMessage{payload{msg: msg, expires: expires}, q, now})
 	c.timers.Set(now, &u.timer, c.repeatDue(u.messages[0]))
 }
 
@@ -52,9 +51,8 @@ func (c *Core) repeatUnheard(now time.Time) {
 	for len(u.messages) > 0 && !c.repeatDue(u.messages[0]).After(now) {
 		own := u.messages[0]
 		u.messages = u.messages[1:]
-		expired := !own.expires.IsZero() && now.After(own.expires)
 		behind := c.gossip.flood.ends.After(own.sent) || own.queue.Len() >= min(maxUnheard, c.keptDepth())
-		if !expired && !behind {
+		if !own.expired(now) && !behind {
 			c.enqueue(own.queue, own.msg).Value.expires = own.expires
 			c.fx.Gossip = true
 		}
