@@ -191,6 +191,7 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 	m.pushPull = pushpull.New(pushpull.Settings{
 		Port:         c.bindPort,
 		DNSConfig:    c.dnsConfigPath,
+		Transport:    m.transport,
 		AllowIP:      c.IPAllowed,
 		VersionError: func(why *swim.Mismatch) error { return (*VersionError)(why) },
 	}, p, m.streams, m.identity, d, b, r, l)

@@ -526,7 +526,7 @@ func (t *NetTransport) resolve(hostPort string) (netip.AddrPort, error) {
 	}
 	ctx, cancel := context.WithTimeout(t.running, resolveTimeout)
 	defer cancel()
-	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	addrs, err := resolve.LookupNetIP(ctx, "ip", host)
 	if err != nil {
 		return netip.AddrPort{}, fmt.Errorf("failed to resolve %q: %w", host, err)
 	}

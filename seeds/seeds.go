@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
@@ -25,13 +26,8 @@ type Source = func(context.Context) ([]string, error)
 
 // Tests replace the look-ups.
 var (
-	lookupHost = func(ctx context.Context, host string) ([]string, error) {
-		return net.DefaultResolver.LookupHost(ctx, host)
-	}
-	lookupSRV = func(ctx context.Context, name string) ([]*net.SRV, error) {
-		_, records, err := net.DefaultResolver.LookupSRV(ctx, "", "", name)
-		return records, err
-	}
+	lookupHost = resolve.LookupHost
+	lookupSRV  = resolve.LookupSRV
 )
 
 // DNS returns the addresses in the A and AAAA records of name, which is host[:port]. Without a port, Join uses

@@ -2,7 +2,6 @@ package serf
 
 import (
 	"context"
-	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -83,11 +82,11 @@ func (s *Serf) isSeed(addr string) bool {
 	s.mu.Unlock()
 	listConf := s.conf.MemberlistConfig
 	r := resolve.Resolver{
-		Port: uint16(listConf.BindPort), ConfigPath: listConf.DNSConfigPath, System: net.DefaultResolver.LookupNetIP,
+		Port: uint16(listConf.BindPort), ConfigPath: listConf.DNSConfigPath, System: resolve.LookupNetIP,
 		FellBack: func(string, error) {},
 	}
 	return slices.ContainsFunc(seeds, func(seed string) bool {
-		_, found, _ := r.Resolve(s.ctx, seed)
+		_, found, _ := r.Resolve(resolve.On(s.ctx, listConf.Transport), seed)
 		return slices.ContainsFunc(found, func(at netip.AddrPort) bool { return at.String() == addr })
 	})
 }

@@ -9,6 +9,7 @@ import (
 // Seeds is what package seeds and the agent need to know about the joins of a node.
 type Seeds interface {
 	// UntilShutdown returns a context that also ends with the node, with the cause ErrShutdown.
+	// Look-ups with that context know the names of a network in memory.
 	UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc)
 
 	// IsOwnAddress reports whether an address from LookupSeeds can lead only to this node.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/resolve"
 )
 
 // lookupTimeout is short, because the start of a node waits for the answer and can do without it.
@@ -21,7 +23,7 @@ func Named(ctx context.Context, text string) netip.Addr {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	return named(text, hostAddrs(), func(host string) []netip.Addr {
-		found, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // a name that does not resolve names no address
+		found, _ := resolve.LookupNetIP(ctx, "ip", host) // a name that does not resolve names no address
 		return found
 	})
 }

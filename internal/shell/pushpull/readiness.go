@@ -14,7 +14,7 @@ import (
 
 // UntilShutdown implements peek.Seeds.
 func (e *Exchanger) UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc) {
-	return e.life.Bind(ctx)
+	return e.life.Bind(resolve.On(ctx, e.settings.Transport))
 }
 
 // IsOwnAddress implements peek.Seeds.
