@@ -2,33 +2,62 @@ package seeds
 
 import (
 	"errors"
-	"io"
 	"net"
-	"syscall"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"testing"
 	"time"
 )
 
-func TestFirstNodeIsReadyWhateverPreventsAConnection(t *testing.T) {
-	causes := []error{
-		errors.New("unknown error general SOCKS server failure"),
-		errors.New("unknown error TTL expired"),
-		io.EOF,
-		&net.OpError{Op: "read", Err: syscall.ECONNRESET},
-		errors.New("connect: host is down"),
-		errors.New("connectex: A connection attempt failed because the connected party did not properly respond"),
+// errorThrough returns the error of Go's HTTP client for a tunnel through a proxy.
+func errorThrough(t *testing.T, scheme string, proxy *httptest.Server) error {
+	at := &url.URL{Scheme: scheme, Host: proxy.Listener.Addr().String()}
+	client := http.Client{Transport: &http.Transport{Proxy: http.ProxyURL(at)}}
+	defer client.CloseIdleConnections()
+	response, err := client.Get("https://seed.invalid:7946")
+	if err == nil {
+		response.Body.Close()
+		t.Fatal("the proxy has opened a tunnel")
 	}
-	for _, op := range []string{"dial", "socks connect", "proxyconnect"} {
-		for _, cause := range causes {
-			typed := &net.OpError{Op: op, Net: "tcp", Err: cause}
-			for _, err := range []error{typed, errors.New("relay: " + typed.Error())} {
-				inWorld(t, func(w *world) {
-					list := w.start(0, withBalancer(func() (int, error) { return 0, err }))
-					w.follow(list, fixed(addressOf(0), balancer))
-					w.expectReady(55*time.Second, list, "not joined")
-					w.expectReady(20*time.Second, list, "")
-				})
-			}
-		}
+	return err
+}
+
+// expectAfterAMinute checks the readiness of a seed whose dials to the other seed fail with err.
+func expectAfterAMinute(t *testing.T, err error, want string) {
+	for _, err := range []error{err, errors.New("relay: " + err.Error())} {
+		t.Log(err)
+		inWorld(t, func(w *world) {
+			list := w.start(0, withBalancer(func() (int, error) { return 0, err }))
+			w.follow(list, fixed(addressOf(0), balancer))
+			w.expectReady(55*time.Second, list, "not joined")
+			w.expectReady(20*time.Second, list, want)
+		})
+	}
+}
+
+func TestFirstNodeIsReadyIfItsProxyIsDown(t *testing.T) {
+	proxy := httptest.NewServer(nil)
+	proxy.Close()
+	expectAfterAMinute(t, errorThrough(t, "http", proxy), "")
+}
+
+func TestFirstNodeIsReadyIfASOCKSProxyHangsUp(t *testing.T) {
+	proxy := httptest.NewUnstartedServer(nil)
+	proxy.Config.ConnState = func(conn net.Conn, _ http.ConnState) { conn.Close() }
+	proxy.Start()
+	defer proxy.Close()
+	expectAfterAMinute(t, errorThrough(t, "socks5", proxy), "")
+}
+
+// Go's client returns only the text of the status, which does not show the step that has failed.
+func TestAnswerOfAnHTTPProxyCountsAsARefusal(t *testing.T) {
+	for _, status := range []int{407, 502, 503, 504} {
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(status)
+		}))
+		err := errorThrough(t, "http", proxy)
+		proxy.Close()
+		expectAfterAMinute(t, err, "not joined")
 	}
 }
