@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -23,7 +24,7 @@ func (f *follower) toCheck(missing, own []string) []string {
 		return f.known[address].IsZero() // a member has the address, or the source has dropped it
 	})
 	rest := slices.DeleteFunc(slices.Clone(missing), func(address string) bool {
-		return isHostName(address) || slices.Contains(own, address)
+		return resolve.IsName(address) || slices.Contains(own, address)
 	})
 	slices.SortStableFunc(rest, func(a, b string) int { return f.checked[a].Compare(f.checked[b]) })
 	rest = rest[:min(len(rest), atOnce)]
@@ -60,7 +61,7 @@ func (f *follower) joinAnswered(ctx context.Context, answered []string) error {
 	if !wait.Sleep(ctx, swim.Stagger(f.rng, f.list.NumMembers(), 1, joinTime)) {
 		return context.Cause(ctx)
 	}
-	isMember, err := f.list.LookupSeeds(ctx, f.listed)
+	isMember, err := f.lookUpListed(ctx)
 	if err != nil {
 		return err
 	}

@@ -61,6 +61,8 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // it only then. So a seed is found within a minute of answering, even if only one member's source
 // names it. That can take longer if over 16 addresses are missing, or with over 31 host names.
 //
+// While a host name or one source of [All] is slow, Follow joins the other seeds that answer.
+//
 // Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep other clusters out.
 // When source no longer names an address, the node stops trying it. A source that fails removes nothing,
 // and Follow never removes a member. The context of each call of source ends after a minute.
@@ -94,6 +96,7 @@ func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, opt
 type follower struct {
 	list   *memberlist.Memberlist
 	source Source
+	asker  resolve.Asker
 	join   func(context.Context, []string) (int, error)
 	report func(error)
 	rng    *rand.Rand
@@ -126,9 +129,7 @@ func newFollower(list *memberlist.Memberlist, source Source) *follower {
 
 // round asks the source, joins some addresses, and returns the time from its beginning to the next round.
 func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
-	limited, cancel := context.WithTimeout(ctx, sourceTime)
-	listed, failure := f.source(limited)
-	cancel()
+	listed, failure := f.ask(ctx)
 	if failure != nil && ctx.Err() == nil {
 		f.report(failure)
 	}
@@ -142,8 +143,9 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 		return 0, err
 	}
 	f.failure.note(problem.Of(f.list), failure, f.list.NumMembers() <= 1)
+	f.readiness.noteLookups(failure)
 	f.remember(isMember)
-	f.names = len(slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !isHostName(arg) }))
+	f.names = len(slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !resolve.IsName(arg) }))
 	missing := f.due(isMember)
 	due := f.takeTurns(missing)
 	f.wasMember = isMember
@@ -153,7 +155,7 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 		f.known[address] = time.Now()
 	}
 	answered := f.startChecks(ctx, f.toCheck(missing, due))
-	f.joinAll(ctx, batch)
+	f.joinBatch(ctx, batch, due[min(len(due), atOnce):])
 	untried := len(due) > atOnce && f.known[due[atOnce]].IsZero()
 	f.readiness.update(f.list.NumMembers(), isMember, failure == nil, untried)
 	if err := f.joinAnswered(ctx, answered()); err != nil {
@@ -179,7 +181,7 @@ func (f *follower) joinAll(ctx context.Context, addresses []string) {
 // lookUp returns the result of LookupSeeds. If that has a new address, most nodes wait for some seconds
 // and look again, because one join brings the node there to all members.
 func (f *follower) lookUp(ctx context.Context) (isMember map[string]bool, err error) {
-	isMember, err = f.list.LookupSeeds(ctx, f.listed)
+	isMember, err = f.lookUpListed(ctx)
 	delay := swim.Stagger(f.rng, f.list.NumMembers(), joiners, joinTime)
 	if delay == 0 || !f.hasNewAddress(isMember) {
 		return isMember, err
@@ -187,7 +189,7 @@ func (f *follower) lookUp(ctx context.Context) (isMember map[string]bool, err er
 	if !wait.Sleep(ctx, delay) {
 		return nil, context.Cause(ctx)
 	}
-	return f.list.LookupSeeds(ctx, f.listed)
+	return f.lookUpListed(ctx)
 }
 
 func (f *follower) hasNewAddress(isMember map[string]bool) bool {
@@ -230,7 +232,7 @@ func (f *follower) remember(isMember map[string]bool) {
 			now[address] = time.Time{}
 		}
 	}
-	keep := slices.ContainsFunc(slices.Collect(maps.Keys(isMember)), isHostName) && len(f.known) < len(now)+maxKept
+	keep := slices.ContainsFunc(slices.Collect(maps.Keys(isMember)), resolve.IsName) && len(f.known) < len(now)+maxKept
 	for address, tried := range f.known {
 		if _, named := now[address]; !named && !keep {
 			f.list.Forget(address)
@@ -239,11 +241,6 @@ func (f *follower) remember(isMember map[string]bool) {
 		}
 	}
 	f.known = now
-}
-
-func isHostName(address string) bool {
-	ip, _ := resolve.IPAddress(address, 0)
-	return !ip.IsValid()
 }
 
 // due returns the addresses that are worth an attempt, those first that have waited longest.

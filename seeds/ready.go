@@ -8,6 +8,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/problem"
+	"github.com/swimguard/memberlist/internal/resolve"
 )
 
 // Ready is a readiness probe. It returns nil if the node has joined and knows of no reason why the
@@ -27,6 +28,8 @@ import (
 //   - when no other address has accepted a connection for a minute, if the source also names the node itself, or
 //     has no address at all. So neither a first start nor the loss of all members hangs, even if the others start only
 //     after this node is ready. The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
+//
+// A name counts as having no address only if DNS says so, and not while DNS is silent or fails.
 //
 // A load balancer that leads to the node itself may lead to others next time, so the node tries it for that minute.
 // A node that is not among its seeds, or whose join a seed refuses, stays unready until it has joined. So in Kubernetes the
@@ -82,6 +85,8 @@ type readiness struct {
 	node   peek.Seeds
 	began  time.Time // of the wait for aloneFor
 	warned bool
+
+	dnsFailed bool // in this round
 }
 
 // balancers returns the addresses that have led a waiting node to itself, and may lead to another node next time.
@@ -97,6 +102,11 @@ func (r *readiness) balancers(members int, isMember map[string]bool) (found []st
 	return found
 }
 
+// noteLookups follows the look-ups of a round. failure is the error of the source.
+func (r *readiness) noteLookups(failure error) {
+	r.dnsFailed = resolve.ServerFailed(failure) || r.node.Readiness().DNSFailed.Load()
+}
+
 // update follows a round. isMember is the result of LookupSeeds, and complete says that the source has not failed.
 // untried says that addresses wait for their first attempt.
 func (r *readiness) update(members int, isMember map[string]bool, complete, untried bool) {
@@ -110,11 +120,14 @@ func (r *readiness) update(members int, isMember map[string]bool, complete, untr
 			own++
 		case member || isOwn: // a balancer, or a loopback address at which this node does not listen
 			perhapsOwn++
-		case !isHostName(address):
+		case !resolve.IsName(address):
 			others++
 		}
 	}
 	if perhapsOwn > 0 && r.node.KnowsOthers() { // a seed runs, although Members may hide it
+		r.began = time.Now()
+	}
+	if r.dnsFailed && own+perhapsOwn+others == 0 { // the names may well have addresses
 		r.began = time.Now()
 	}
 	onlyOne := complete && own == len(isMember)
@@ -124,13 +137,21 @@ func (r *readiness) update(members int, isMember map[string]bool, complete, untr
 	isWanted := r.ready != nil || r.node.Readiness().Asked.Load()
 	switch {
 	case members > 1, onlyOne, mayBeFirst && nobodyRuns:
-		r.joined = true
-		r.node.Readiness().Joined.Store(true)
-		if r.ready != nil {
-			r.ready()
-		}
+		r.declare()
 	case nobodyRuns && isWanted && !r.warned:
 		r.warned = true
 		r.node.WarnNotReady()
+	}
+}
+
+// declare makes the node ready, unless it is already.
+func (r *readiness) declare() {
+	if r.joined {
+		return
+	}
+	r.joined = true
+	r.node.Readiness().Joined.Store(true)
+	if r.ready != nil {
+		r.ready()
 	}
 }

@@ -10,7 +10,6 @@ package seeds
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -71,22 +70,14 @@ func atLeastOne(what string, found []string, err error) ([]string, error) {
 	return found, err
 }
 
-// All returns the addresses of all sources, each once. If some fail, it returns their errors together with the
-// addresses of the others.
+// All returns the addresses of all sources, each once. If some fail, it returns their errors
+// together with the addresses of the others.
+//
+// All calls the sources in parallel. For [Follow] and [memberlist.Memberlist.JoinUntil], a slow
+// source does not hold back the new addresses of another: after 250 ms All ends the context of the
+// slow one, and returns what it has. They try those addresses, and call All again meanwhile.
 func All(sources ...Source) Source {
-	return func(ctx context.Context) (all []string, errs error) {
-		seen := map[string]bool{}
-		for _, source := range sources {
-			found, err := source(ctx)
-			errs = errors.Join(errs, err)
-			for _, address := range found {
-				if !seen[address] {
-					seen[address], all = true, append(all, address)
-				}
-			}
-		}
-		return all, errs
-	}
+	return func(ctx context.Context) ([]string, error) { return resolve.Combine(ctx, sources) }
 }
 
 // Parse reads the syntax of the agent's flag -join. Each value is a list as in a [File], of:

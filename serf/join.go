@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -85,10 +86,17 @@ func (s *Serf) isSeed(addr string) bool {
 		Port: uint16(listConf.BindPort), ConfigPath: listConf.DNSConfigPath, System: resolve.LookupNetIP,
 		FellBack: func(string, error) {},
 	}
-	return slices.ContainsFunc(seeds, func(seed string) bool {
-		_, found, _ := r.Resolve(resolve.On(s.ctx, listConf.Transport), seed)
-		return slices.ContainsFunc(found, func(at netip.AddrPort) bool { return at.String() == addr })
+	ctx, cancel := context.WithCancel(resolve.On(s.ctx, listConf.Transport))
+	defer cancel()
+	var matches atomic.Bool
+	resolve.Each(seeds, func(_ int, seed string) {
+		_, found, _ := r.Resolve(ctx, seed)
+		if slices.ContainsFunc(found, func(at netip.AddrPort) bool { return at.String() == addr }) {
+			matches.Store(true)
+			cancel()
+		}
 	})
+	return matches.Load()
 }
 
 // nameIntervals is the number of ProbeIntervals that yieldName waits. A member that lists this node pings it

@@ -19,6 +19,17 @@ type Seeds interface {
 	// returned. Neither node merges anything. For Status, a failure counts as that of a join.
 	Answers(ctx context.Context, address string) bool
 
+	// JoinMeanwhile calls m.Work on another goroutine, and waits for it. If that takes long, it
+	// calls m.Join with each offered address at which a node answers that is no member.
+	JoinMeanwhile(ctx context.Context, m Meanwhile)
+
+	// AskSource returns the answer of a seeds.Source. While a part of the source is slow, it calls
+	// join for the addresses of the other parts, as JoinMeanwhile does.
+	AskSource(ctx context.Context, source func(context.Context) ([]string, error), join func(address string)) ([]string, error)
+
+	// IsJoining reports whether a call of Join has a connection open.
+	IsJoining() bool
+
 	// IsOnlySeed reports whether the node is alone, and each of its seeds has led to itself.
 	IsOnlySeed() bool
 
@@ -42,11 +53,23 @@ type Seeds interface {
 	WarnNotReady()
 }
 
+// Meanwhile has the arguments of Seeds.JoinMeanwhile.
+type Meanwhile struct {
+	Work func(offer func(args []string)) // offer takes arguments for Join, and does not wait
+	Join func(address string)
+	Skip map[string]bool // true for the addresses that lead to members, as from LookupSeeds
+
+	CheckDelay time.Duration // added before the first check of an offer
+	JoinDelay  time.Duration // between an answer and the call of Join
+}
+
 // Readiness is the state behind seeds.Ready.
 type Readiness struct {
 	Asked   atomic.Bool // the program has called seeds.Ready
 	Joined  atomic.Bool // the node has joined, or has appeared to be the first member
 	Leaving atomic.Bool // package serf has begun a leave, which reaches the Memberlist later
+
+	DNSFailed atomic.Bool // a name server has failed in the last LookupSeeds
 }
 
 // SeedsOf takes a *memberlist.Memberlist. Package memberlist sets SeedsOf.

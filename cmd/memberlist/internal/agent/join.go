@@ -11,6 +11,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/seeds"
@@ -62,7 +63,11 @@ func (a *Agent) joinWhileAlone() {
 	var next time.Time
 	for a.hasSeeds() && len(a.reloads.seeds.changed) == 0 && a.list.NumMembers() == 1 {
 		if time.Now().After(next) {
-			found, _ := a.currentSeeds(a.ctx) // the status has the errors of the source and of the join
+			// The status has the errors of the source and of the joins.
+			found, _ := peek.SeedsOf(a.list).AskSource(a.ctx, a.currentSeeds, func(addr string) {
+				addrs = append(addrs, addr)
+				a.list.JoinContext(a.ctx, []string{addr})
+			})
 			addrs = slices.DeleteFunc(addrs, func(addr string) bool { return slices.Contains(found, addr) })
 			forget()
 			addrs = slices.Clone(found)
@@ -117,7 +122,9 @@ const joinCompleted = "Join completed. Synced with %d initial agents"
 var errNoSeeds = errors.New("the list of addresses is empty")
 
 func (a *Agent) joinSeeds(source seeds.Source) (answered int, err error) {
-	addrs, err := source(a.ctx)
+	addrs, err := peek.SeedsOf(a.list).AskSource(a.ctx, source, func(addr string) {
+		a.join(a.ctx, []string{addr}, a.o.serf.replay) // the join below reports the result
+	})
 	if err != nil {
 		a.log.Warn("cannot read the addresses to join", "err", err)
 	}

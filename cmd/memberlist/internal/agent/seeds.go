@@ -3,11 +3,13 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/problem"
+	"github.com/swimguard/memberlist/internal/resolve"
 )
 
 // liveSeeds is -join, which a reload can change.
@@ -35,6 +37,9 @@ func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
 	o, s := a.current.Load(), &a.reloads.seeds
 	addrs, err := o.seeds(ctx)
 	s.unreadable.Store(err != nil)
+	if errors.Is(err, resolve.ErrEarly) { // another call follows, with the complete answer
+		return addrs, err
+	}
 	if problems := problem.Of(a.list); len(o.join) > 0 && len(addrs) == 0 && a.list.NumMembers() == 1 {
 		problems.Raise("seeds", problem.JoinFailed, "-join gives no address: "+cmp.Or(err, errNoSeeds).Error(), time.Minute)
 	} else {

@@ -1,0 +1,148 @@
+package pushpull
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wait"
+)
+
+// While a node waits for a slow source, name or seed, it joins the seeds that it knows already.
+// It first checks which of them answer. Unlike the program's joins, checks can run in parallel,
+// and can be cancelled without harm.
+
+const (
+	// checkGap separates two checks, so that a seed that answers makes most of them unnecessary.
+	checkGap = 50 * time.Millisecond
+
+	// recheckPause follows a failed check of a node that is alone.
+	recheckPause = 2 * time.Second
+)
+
+// JoinMeanwhile implements peek.Seeds.
+func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile) {
+	ctx, cancel := e.life.Bind(ctx)
+	c := &seedChecks{
+		e:        e,
+		ctx:      ctx,
+		skip:     m.Skip,
+		delay:    resolve.Patience + m.CheckDelay,
+		answered: make(chan swim.Endpoint),
+		seen:     map[netip.AddrPort]bool{},
+	}
+	defer c.running.Wait()
+	defer cancel()
+	c.running.Go(func() {
+		defer cancel()
+		m.Work(c.offer)
+	})
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case to := <-c.answered:
+			if wait.Sleep(ctx, m.JoinDelay) && !e.hasMemberAt(to.Addr) {
+				m.Join(joinArgument(to))
+			}
+		}
+	}
+}
+
+// AskSource implements peek.Seeds.
+func (e *Exchanger) AskSource(ctx context.Context, source resolve.Source, join func(address string)) (found []string, err error) {
+	e.JoinMeanwhile(ctx, peek.Meanwhile{
+		Work: func(offer func([]string)) { found, err = new(resolve.Asker).Ask(ctx, source, offer) },
+		Join: join,
+	})
+	return found, err
+}
+
+func (e *Exchanger) hasMemberAt(at netip.AddrPort) bool {
+	isThere := func(n *swim.Node) bool { return driver.NodeEndpoint(n).Addr == at }
+	return isThere(e.inbox.Self()) || slices.ContainsFunc(e.driver.Running(), isThere)
+}
+
+// seedChecks are the look-ups and checks of one call of JoinMeanwhile. All end with ctx.
+type seedChecks struct {
+	e        *Exchanger
+	ctx      context.Context
+	skip     map[string]bool
+	delay    time.Duration // between an offer and its first check
+	answered chan swim.Endpoint
+	running  sync.WaitGroup
+
+	mu   sync.Mutex // leaf
+	seen map[netip.AddrPort]bool
+	next time.Time // the earliest start of the next check
+}
+
+// offer checks the addresses of arguments for Join, unless the work ends soon.
+func (c *seedChecks) offer(args []string) {
+	args = slices.Clone(args)
+	c.running.Go(func() {
+		if !wait.Sleep(c.ctx, c.delay) {
+			return
+		}
+		var names []string
+		for _, arg := range args {
+			if resolve.IsName(arg) {
+				names = append(names, arg)
+			} else {
+				c.lookUp(arg)
+			}
+		}
+		resolve.Each(names, func(_ int, name string) { c.lookUp(name) })
+	})
+}
+
+func (c *seedChecks) lookUp(arg string) {
+	if c.ctx.Err() != nil {
+		return
+	}
+	found, _ := c.e.resolve(c.ctx, arg) // the Join that follows the work reports errors
+	for _, to := range found {
+		if !c.skip[joinArgument(to)] && !c.e.hasMemberAt(to.Addr) {
+			c.start(to)
+		}
+	}
+}
+
+// start begins to check an address, unless that has begun already or too many are being checked.
+func (c *seedChecks) start(to swim.Endpoint) {
+	limit := joinParallel
+	if c.e.inbox.Alone() {
+		limit = maxDials
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.seen[to.Addr] || len(c.seen) >= limit {
+		return
+	}
+	c.seen[to.Addr] = true
+	pause := max(0, time.Until(c.next))
+	c.next = time.Now().Add(pause + checkGap)
+	c.running.Go(func() { c.check(to, pause) })
+}
+
+func (c *seedChecks) check(to swim.Endpoint, pause time.Duration) {
+	for wait.Sleep(c.ctx, pause) && !c.e.hasMemberAt(to.Addr) {
+		if _, err := c.e.readTable(c.ctx, to); err == nil {
+			select {
+			case c.answered <- to:
+			case <-c.ctx.Done():
+			}
+			return
+		}
+		if !c.e.inbox.Alone() {
+			return
+		}
+		pause = recheckPause
+	}
+}
