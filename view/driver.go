@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/view/internal/core"
 )
 
@@ -41,10 +42,11 @@ func (s signal) raise() {
 	}
 }
 
-func newDriver() *driver {
+// newDriver returns a driver that takes no step after the Shutdown of list.
+func newDriver(list *memberlist.Memberlist) *driver {
 	d := &driver{start: time.Now(), timer: time.NewTimer(0), jobs: map[string]*job{}, changed: make(chan struct{})}
 	d.toSend, d.toReport, d.toFindPeers, d.toReadRoster = make(signal, 1), make(signal, 1), make(signal, 1), make(signal, 1)
-	d.ctx, d.cancel = context.WithCancel(context.Background())
+	d.ctx, d.cancel = context.WithCancel(peek.SeedsOf(list).Lifetime())
 	return d
 }
 

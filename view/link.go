@@ -71,15 +71,12 @@ func (l *link) sendLoop() {
 	}
 }
 
-// eventLoop wakes peerLoop, and stops the group with its Memberlist.
+// eventLoop wakes peerLoop.
 func (l *link) eventLoop() {
 	for l.driver.ctx.Err() == nil {
 		_, events := l.list.Subscribe(l.driver.ctx)
-		for _, err := range events {
+		for range events {
 			l.changed.raise()
-			if errors.Is(err, memberlist.ErrShutdown) {
-				l.driver.stop()
-			}
 		}
 	}
 }
