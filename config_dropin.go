@@ -3,7 +3,13 @@ package memberlist
 import (
 	"cmp"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/peek"
 )
+
+// RegisterDropIn tells package memberlisttest that the program contains a drop-in module, so that
+// test clusters get its defaults. Those modules call it when they are initialized; programs need not.
+func RegisterDropIn() { peek.DropInLinked.Store(true) }
 
 // UseDropInDefaults gives c the defaults of the modules in dropin, which call it for every Config: it calls
 // HideRestarts, and sets HideSuspicions. A second call does nothing, so the program can change these settings

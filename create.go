@@ -13,6 +13,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/channel"
 	"github.com/swimguard/memberlist/internal/shell/driver"
@@ -68,6 +69,9 @@ func Create(conf *Config) (*Memberlist, error) {
 	m, err := create(conf, log, transport, keys)
 	if err != nil && own {
 		err = errors.Join(err, transport.Shutdown())
+	}
+	if err == nil {
+		peek.RunsOn(transport, m)
 	}
 	return m, err
 }

@@ -90,7 +90,6 @@ const (
 	defaultHandoffQueueDepth       = 1024
 	defaultQueueCheckInterval      = 30 * time.Second
 	defaultPushPullNodes           = 1
-	defaultWires                   = 2
 	defaultHealInterval            = 30 * time.Second
 	defaultFlapHold                = 30 * time.Second
 	defaultProbeHistory            = 10 * time.Minute
@@ -129,7 +128,7 @@ func (c *Config) usesNetTransport() bool {
 // wires returns how many wires this node opens.
 func (c *Config) wires() int {
 	if c.Wires == 0 && c.usesNetTransport() {
-		return defaultWires
+		return swim.DefaultWires
 	}
 	return min(max(0, c.Wires), swim.MaxWires)
 }

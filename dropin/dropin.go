@@ -491,6 +491,9 @@ func NewNetTransport(config *NetTransportConfig) (*NetTransport, error) {
 // ParseCIDRs reads networks such as 10.0.0.0/8 or fd00::/8 for Config.CIDRsAllowed, and ignores surrounding spaces.
 func ParseCIDRs(v []string) ([]net.IPNet, error) { return real.ParseCIDRs(v) }
 
+// RegisterDropIn tells package memberlisttest that the program contains a drop-in module, so that test clusters get its defaults.
+func RegisterDropIn() { real.RegisterDropIn() }
+
 // RemoveLabelHeaderFromPacket returns the label of a packet and what follows its label header, which is a part of buf.
 func RemoveLabelHeaderFromPacket(buf []byte) ([]byte, string, error) {
 	return real.RemoveLabelHeaderFromPacket(buf)

@@ -2,7 +2,6 @@ package memberlisttest
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -12,11 +11,9 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// leaveTimeout is how long [Cluster.Stop] lets Leave take.
-const leaveTimeout = 5 * time.Second
-
 // Cluster runs the members of a test on a [Network], and shuts them down when the test ends.
-// M is what runs on each: a *memberlist.Memberlist from [NewCluster], or your type from [NewClusterOf].
+// M is what runs on each: a *memberlist.Memberlist from [NewCluster], or your type from
+// [NewClusterWithSeeds] or [NewClusterOf].
 //
 // The methods fail the test instead of returning an error, so call them from its goroutine.
 // Any goroutine may call Members, and Member for one that has started.
@@ -27,23 +24,29 @@ type Cluster[M any] struct {
 	// Timeout is how long Wait waits. Zero means two minutes, and 20 ProbeIntervals for each member.
 	Timeout time.Duration
 
-	t      testing.TB
-	log    testLog
-	create func(*memberlist.Config) (M, error)
-	listOf func(M) *memberlist.Memberlist
+	t            testing.TB
+	log          testLog
+	create       func(conf *memberlist.Config, seeds []string) (M, error)
+	listOf       func(M) *memberlist.Memberlist
+	serviceJoins bool          // and leaves: see NewClusterWithSeeds
+	starting     []*process[M] // not yet in processes
 
 	mu        sync.Mutex
-	processes []*process[M] // the last one of each name
+	names     []string               // in the order in which they were added
+	processes map[string]*process[M] // the last one of each name
 }
 
 // process is a member from one start to its end.
 type process[M any] struct {
-	name          string
+	name      string
+	transport *Transport
+	list      *memberlist.Memberlist
+	closed    <-chan struct{} // the service's closers have returned; nil until they are called
+
+	created       <-chan struct{} // the constructor has ended, and the following fields are set
 	member        M
-	list          *memberlist.Memberlist
-	transport     *Transport
+	err           error
 	probeInterval time.Duration
-	released      bool
 }
 
 // NewCluster starts size members with the names "n1", "n2" and so on, and returns when all list each other.
@@ -51,43 +54,81 @@ type process[M any] struct {
 //
 // Each start of a member gets a new memberlist.DefaultLANConfig, with Name and Transport set, with the fast crash
 // detection of real sockets, and with a log without DEBUG lines that goes to the test unless you choose another.
+// In a program that replaces HashiCorp's modules, the Config has the defaults of the drop-in modules,
+// unless the package under test imports this library only by its own paths.
 // configure, which may be nil, can change all but Name and Transport.
 //
 // Inside synctest.Test the cluster runs in virtual time; pass the inner t. Otherwise it runs in real time.
 func NewCluster(t testing.TB, size int, configure func(*memberlist.Config)) *Cluster[*memberlist.Memberlist] {
 	t.Helper()
-	create := func(conf *memberlist.Config) (*memberlist.Memberlist, error) {
+	create := func(conf *memberlist.Config, _ []string) (*memberlist.Memberlist, error) {
 		if configure != nil {
 			configure(conf)
 		}
 		return memberlist.Create(conf)
 	}
-	return startCluster(t, size, create, func(list *memberlist.Memberlist) *memberlist.Memberlist { return list })
+	listOf := func(list *memberlist.Memberlist) *memberlist.Memberlist { return list }
+	c := &Cluster[*memberlist.Memberlist]{t: t, create: create, listOf: listOf}
+	return c.begin(size)
 }
 
-// NewClusterOf is [NewCluster] for a type that creates its own Memberlist, such as your service,
-// a *broadcast.Bus or a *serf.Serf. create starts one from the given Config, and need not join.
+// NewClusterOf is [NewCluster] for a type that creates its own Memberlist, such as a *broadcast.Bus
+// or a *serf.Serf. create starts one from the given Config. The cluster joins and leaves for it, so
+// use [NewClusterWithSeeds] to test that your service does.
 //
-// If M has a method Shutdown or Close without parameters, the cluster calls one of them once, to end the
-// member's goroutines: at Kill, at Stop, or at the end of the test. The method may return an error.
+// If M has a method Shutdown or Close, the cluster calls one of them once, to end the member's
+// goroutines: at Kill, at Stop, or at the end of the test. The method may take a context, and may
+// return an error. One that M inherits from a type of this library is called after M's own.
 // If M has the method Leave() error, [Cluster.Stop] calls it in place of the Memberlist's.
 func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(*memberlist.Config) (M, error)) *Cluster[M] {
 	t.Helper()
 	if create == nil {
 		t.Fatal("memberlisttest: create is nil")
 	}
-	return startCluster(t, size, create, M.Memberlist)
+	withoutSeeds := func(conf *memberlist.Config, _ []string) (M, error) { return create(conf) }
+	c := &Cluster[M]{t: t, create: withoutSeeds, listOf: M.Memberlist}
+	return c.begin(size)
 }
 
-func startCluster[M any](t testing.TB, size int, create func(*memberlist.Config) (M, error), listOf func(M) *memberlist.Memberlist) *Cluster[M] {
+// NewClusterWithSeeds is [NewClusterOf] for a service that joins and leaves by itself, as it must
+// in production. The cluster calls neither Join nor Leave: [Cluster.Stop] only calls the service's
+// Shutdown or Close.
+//
+// seeds has the addresses, such as "10.0.0.1:7946", of all members that run or are being started,
+// including this one. create may wait for other members: after a second, the next of the first
+// size members starts beside it.
+func NewClusterWithSeeds[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(conf *memberlist.Config, seeds []string) (M, error)) *Cluster[M] {
 	t.Helper()
-	if size < 0 {
-		t.Fatalf("memberlisttest: the size %d is negative", size)
+	if create == nil {
+		t.Fatal("memberlisttest: create is nil")
 	}
-	c := &Cluster[M]{Network: New(Options{}), t: t, log: testLog{to: t.Output()}, create: create, listOf: listOf}
-	t.Cleanup(c.close)
-	for i := range size {
-		c.Add(fmt.Sprint("n", i+1))
+	c := &Cluster[M]{t: t, create: create, listOf: M.Memberlist, serviceJoins: true}
+	return c.begin(size)
+}
+
+// begin makes the network, and starts the first members.
+func (c *Cluster[M]) begin(size int) *Cluster[M] {
+	c.t.Helper()
+	if size < 0 {
+		c.t.Fatalf("memberlisttest: the size %d is negative", size)
+	}
+	c.Network = New(Options{})
+	c.log.to = c.t.Output()
+	c.processes = map[string]*process[M]{}
+	c.logDefaults()
+	awaitGoroutinesAtEnd(c.t)
+	c.t.Cleanup(c.close)
+
+	names := make([]string, size)
+	for i := range names {
+		names[i] = fmt.Sprint("n", i+1)
+	}
+	if c.serviceJoins {
+		c.startAll(names...)
+	} else {
+		for _, name := range names {
+			c.startAll(name)
+		}
 	}
 	if size > 0 {
 		c.Wait()
@@ -111,7 +152,7 @@ func (c *Cluster[M]) Members() []M {
 	return members
 }
 
-// Add starts a member with a new name, and lets it join a running one. During a fault the join can
+// Add starts a member with a new name, which joins the running ones. During a fault the join can
 // take until its timeouts, and the member then keeps trying.
 // Like Kill, Stop and Restart, Add does not wait for the others to notice.
 func (c *Cluster[M]) Add(name string) M {
@@ -119,144 +160,46 @@ func (c *Cluster[M]) Add(name string) M {
 	switch {
 	case name == "", name == Any, strings.Contains(name, "/"): // a slash would end the name in a seed
 		c.t.Fatalf("memberlisttest: a member cannot have the name %q", name)
-	case slices.Contains(namesOf(c.all()), name):
+	case c.processes[name] != nil:
 		c.t.Fatalf("memberlisttest: there is a member %q already; Restart starts it again", name)
 	}
-	return c.start(name)
-}
-
-// Kill ends a member as kill -9 does: its connections close, and it sends nothing more.
-// Only then is its own Shutdown or Close called, so files that these write are still written.
-// For a host that loses power, cut it off with [Network.Partition] first.
-func (c *Cluster[M]) Kill(name string) {
-	c.t.Helper()
-	p := c.named(name)
-	p.transport.Shutdown()
-	c.release(p)
-}
-
-// Stop ends a member gracefully: it leaves the cluster, and shuts down.
-func (c *Cluster[M]) Stop(name string) {
-	c.t.Helper()
-	p := c.named(name)
-	if p.transport.isOpen() {
-		c.logError(p, "leave", p.leave())
-	}
-	c.release(p)
+	c.startAll(name)
+	return c.Member(name)
 }
 
 // Restart starts a member again, with the same name and address. If it still runs, Restart calls Stop first.
 func (c *Cluster[M]) Restart(name string) M {
 	c.t.Helper()
 	c.Stop(name)
-	return c.start(name)
-}
-
-func (c *Cluster[M]) start(name string) M {
-	c.t.Helper()
-	p := &process[M]{name: name, transport: c.Network.Transport(name)}
-	conf := memberlist.DefaultLANConfig()
-	conf.Name = name
-	conf.Transport = p.transport
-	conf.Wires = 2 // the default with real sockets
-	conf.LogOutput = c.log.of(name)
-	member, err := c.create(conf)
-	if err != nil {
-		c.t.Fatalf("memberlisttest: %s does not start: %v", name, err)
-	}
-	p.member, p.list, p.probeInterval = member, c.listOf(member), conf.ProbeInterval
-	if p.list == nil {
-		c.t.Fatalf("memberlisttest: the Memberlist of %s is nil", name)
-	}
-	others := c.running()
-	c.put(p)
-	if self := p.list.LocalNode(); self.Name != name || self.Address() != p.transport.Addr() {
-		c.t.Fatalf("memberlisttest: %s at %s has started as %s at %s; keep the Name and the Transport of the given Config",
-			name, p.transport.Addr(), self.Name, self.Address())
-	}
-	if len(others) > 0 {
-		c.join(p, others, conf.RequireNodeNames)
-	}
-	return member
-}
-
-// join gives p one seed that it can reach, and all that it cannot. So p finds the other side after a partition, whoever runs then.
-func (c *Cluster[M]) join(p *process[M], others []*process[M], byName bool) {
-	var seeds []string
-	hasReachable := false
-	for _, other := range others {
-		reachable := c.Network.canDial(p.name, other.name)
-		if reachable && hasReachable {
-			continue
-		}
-		hasReachable = hasReachable || reachable
-		seed := other.transport.Addr()
-		if byName {
-			seed = other.name + "/" + seed
-		}
-		seeds = append(seeds, seed)
-	}
-	_, err := p.list.Join(seeds)
-	c.logError(p, "join", err)
-}
-
-func (p *process[M]) leave() error {
-	if member, ok := any(p.member).(interface{ Leave() error }); ok {
-		return member.Leave()
-	}
-	return p.list.Leave(leaveTimeout)
-}
-
-// release ends the goroutines of a process, once.
-func (c *Cluster[M]) release(p *process[M]) {
-	if p.released {
-		return
-	}
-	p.released = true
-	switch member := any(p.member).(type) {
-	case interface{ Shutdown() error }:
-		c.logError(p, "shut down", member.Shutdown())
-	case io.Closer:
-		c.logError(p, "close", member.Close())
-	case interface{ Shutdown() }:
-		member.Shutdown()
-	case interface{ Close() }:
-		member.Close()
-	}
-	p.list.Shutdown()
-	p.transport.Shutdown() // a wrapper of the transport may not have passed that on
+	c.startAll(name)
+	return c.Member(name)
 }
 
 // logError does not fail the test, because the test's own faults cause such errors.
-func (c *Cluster[M]) logError(p *process[M], step string, err error) {
+func (c *Cluster[M]) logError(p *process[M], method string, err error) {
 	if err != nil {
-		fmt.Fprintf(c.log.of(p.name), "memberlisttest: failed to %s: %v\n", step, err)
+		fmt.Fprintf(c.log.of(p.name), "memberlisttest: %s has failed: %v\n", method, err)
 	}
-}
-
-func (c *Cluster[M]) close() {
-	c.log.close() // so that a failure is the last thing in the test's output
-	for _, p := range c.all() {
-		c.release(p)
-	}
-	c.Network.Close()
 }
 
 // put adds a process, in the place of an earlier one with its name.
 func (c *Cluster[M]) put(p *process[M]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i := slices.Index(namesOf(c.processes), p.name); i >= 0 {
-		c.processes[i] = p
-	} else {
-		c.processes = append(c.processes, p)
+	if c.processes[p.name] == nil {
+		c.names = append(c.names, p.name)
 	}
+	c.processes[p.name] = p
 }
 
 func (c *Cluster[M]) all() []*process[M] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Clone(c.processes)
+	all := make([]*process[M], len(c.names))
+	for i, name := range c.names {
+		all[i] = c.processes[name]
+	}
+	return all
 }
 
 func (c *Cluster[M]) running() []*process[M] {
@@ -265,12 +208,13 @@ func (c *Cluster[M]) running() []*process[M] {
 
 func (c *Cluster[M]) named(name string) *process[M] {
 	c.t.Helper()
-	all := c.all()
-	i := slices.Index(namesOf(all), name)
-	if i < 0 {
-		c.t.Fatalf("memberlisttest: there is no member %q, only %q", name, namesOf(all))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.processes[name]
+	if p == nil {
+		c.t.Fatalf("memberlisttest: there is no member %q, only %q", name, c.names)
 	}
-	return all[i]
+	return p
 }
 
 func namesOf[M any](processes []*process[M]) []string {

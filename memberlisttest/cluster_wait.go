@@ -35,6 +35,7 @@ const (
 //
 // The lists must stay so for one ProbeInterval. In that time, callbacks and rings catch up, and new members open their
 // connections for crash detection. After [Cluster.Timeout], Wait fails the test, and prints who lists whom.
+// It fails at once if no member runs.
 func (c *Cluster[M]) Wait(names ...string) {
 	c.t.Helper()
 	for _, name := range names {
@@ -43,14 +44,16 @@ func (c *Cluster[M]) Wait(names ...string) {
 		}
 	}
 	if unknown := c.Network.unknownInPartition(); len(unknown) > 0 { // no failure, because they may be added later
-		c.t.Logf("memberlisttest: the partition names %q, but the members are %q", unknown, namesOf(c.all()))
+		c.t.Logf("memberlisttest: the partition names %q, but the members are %q", unknown, c.names)
 	}
 	interval := c.probeInterval()
-	timeout := cmp.Or(c.Timeout, baseTimeout+time.Duration(probesPerMember*len(c.all()))*interval)
+	timeout := cmp.Or(c.Timeout, baseTimeout+time.Duration(probesPerMember*len(c.names))*interval)
 	deadline := time.Now().Add(timeout)
 	for agreed := 0; agreed <= looksPerProbe; time.Sleep(interval / looksPerProbe) {
 		groups := c.groups(names)
 		switch {
+		case len(groups) == 0:
+			c.t.Fatalf("memberlisttest: cannot wait, because no member runs: all of %q have ended or are paused", c.names)
 		case !slices.ContainsFunc(groups, group[M].disagrees):
 			agreed++
 		case time.Now().Before(deadline):
@@ -126,6 +129,11 @@ func describe[M any](groups []group[M]) string {
 			}
 			slices.Sort(listed)
 			fmt.Fprintf(&b, "\n  %s lists %s", name, strings.Join(listed, ", "))
+		}
+		for _, name := range names {
+			if err := peek.SeedsOf(g[name].list).JoinError(); err != nil {
+				fmt.Fprintf(&b, "\n  %s cannot join: %v", name, err)
+			}
 		}
 	}
 	return b.String()

@@ -16,8 +16,10 @@
 //		})
 //	}
 //
-// [NewClusterOf] runs your own service on each member. To decide yourself who joins whom, make a
+// [NewClusterWithSeeds] runs your own service on each member. To do without a [Cluster], make a
 // [Network] with [New] inside the bubble, and shut each Memberlist down before the bubble ends.
+// The manual has examples, and says what the cluster does not model:
+// https://github.com/swimguard/memberlist/blob/main/docs/testing.md
 //
 // Outside a bubble the same network runs in real time.
 // With -race, also pass -cpu 1: the race detector of Go 1.26 can crash if two goroutines
@@ -32,7 +34,7 @@
 //     loss, of all links or of one link. A link is one direction between two nodes.
 //   - [Network.Cut] and [Network.Partition] stop the traffic between nodes, and
 //     [Network.Heal] lets it pass again.
-//   - [Network.Pause] and [Network.Resume] suspend a node.
+//   - [Network.Pause] and [Network.Resume] hold back all traffic of a node.
 //   - [Transport.Shutdown] is a killed process, and Network.Partition a host that loses
 //     power. Without a Cluster, set Config.Wires to 2, the default with real sockets: otherwise
 //     the others need seconds to notice a killed process.

@@ -1,6 +1,7 @@
 package memberlisttest
 
 import (
+	"slices"
 	"time"
 )
 
@@ -133,6 +134,7 @@ func (n *Network) SetFaults(f Faults) {
 // specific one counts: first SetLink(a, b), then SetLink(a, Any), SetLink(Any, b),
 // SetLink(Any, Any) and last SetFaults. The nodes need not exist yet.
 func (n *Network) SetLink(from, to string, f Faults) {
+	n.noteNames(from, to)
 	n.change(func(time.Time) {
 		if n.topology.byLink == nil {
 			n.topology.byLink = make(map[linkKey]Faults)
@@ -143,6 +145,7 @@ func (n *Network) SetLink(from, to string, f Faults) {
 
 // ResetLink undoes a [Network.SetLink] with the same names.
 func (n *Network) ResetLink(from, to string) {
+	n.noteNames(from, to)
 	n.change(func(time.Time) { delete(n.topology.byLink, linkKey{from, to}) })
 }
 
@@ -155,6 +158,7 @@ func (n *Network) ResetLink(from, to string) {
 // until [Network.Mend] or [Network.Heal]. A stream can only be dialed while both
 // directions are open.
 func (n *Network) Cut(from, to string) {
+	n.noteNames(from, to)
 	n.change(func(time.Time) {
 		if n.topology.cuts == nil {
 			n.topology.cuts = make(map[linkKey]struct{})
@@ -165,6 +169,7 @@ func (n *Network) Cut(from, to string) {
 
 // Mend undoes a [Network.Cut] with the same names.
 func (n *Network) Mend(from, to string) {
+	n.noteNames(from, to)
 	n.change(func(time.Time) { delete(n.topology.cuts, linkKey{from, to}) })
 }
 
@@ -176,6 +181,7 @@ func (n *Network) Mend(from, to string) {
 // Partition replaces an earlier partition; without arguments it only ends it. It does not
 // change what Cut has done. A name in several groups belongs to the last of them.
 func (n *Network) Partition(groups ...[]string) {
+	n.noteNames(slices.Concat(groups...)...)
 	n.change(func(time.Time) {
 		n.topology.groups = nil
 		for i, group := range groups {
@@ -205,7 +211,9 @@ func (n *Network) Heal() {
 //
 // The node's program and its timers run on, because they do not belong to the network. To
 // the node it looks as if all other nodes had stopped. The node need not exist yet.
+// In a [Cluster], Kill and Stop end the pause.
 func (n *Network) Pause(name string) {
+	n.noteNames(name)
 	n.change(func(time.Time) {
 		if n.topology.paused == nil {
 			n.topology.paused = make(map[string]struct{})
@@ -217,6 +225,7 @@ func (n *Network) Pause(name string) {
 // Resume ends a [Network.Pause]. Waiting packets are delivered and sent at once, in
 // order. To drop them instead, call [Network.DropBacklog] first.
 func (n *Network) Resume(name string) {
+	n.noteNames(name)
 	n.change(func(now time.Time) {
 		if !n.topology.isPaused(name) {
 			return
@@ -231,6 +240,7 @@ func (n *Network) Resume(name string) {
 // DropBacklog drops the packets that wait because the node is paused, in both directions,
 // and returns their number. Drops.Paused counts them.
 func (n *Network) DropBacklog(name string) int {
+	n.noteNames(name)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	dropped := 0

@@ -9,8 +9,7 @@ import (
 	"github.com/swimguard/memberlist/ring"
 )
 
-// docs/guide.md shows the code of this file.
-
+// docs/testing.md shows this test.
 func TestCrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := memberlisttest.NewCluster(t, 3, nil)

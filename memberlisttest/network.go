@@ -68,6 +68,7 @@ type Network struct {
 	live     map[netip.AddrPort]*Transport // running nodes
 	names    map[netip.AddrPort]string     // the latest node at each address
 	last     map[string]netip.AddrPort     // the latest address of each name
+	inFaults map[string]bool               // the names that a fault has been set or ended for
 	conns    []*conn                       // open ends of streams, oldest first
 	changed  broadcast                     // the topology or the set of running nodes changed
 	assigned int
@@ -88,6 +89,7 @@ func New(opts Options) *Network {
 		links:    make(map[linkKey]*link),
 		live:     make(map[netip.AddrPort]*Transport),
 		names:    make(map[netip.AddrPort]string),
+		inFaults: make(map[string]bool),
 		last:     make(map[string]netip.AddrPort),
 	}
 }
@@ -106,11 +108,26 @@ func New(opts Options) *Network {
 func (n *Network) Transport(name string) *Transport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	return n.connect(name, n.addrFor(name))
+}
+
+// reserve returns the address that the next Transport of this name gets.
+func (n *Network) reserve(name string) netip.AddrPort {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	addr := n.addrFor(name)
+	n.names[addr] = name
+	n.last[name] = addr
+	return addr
+}
+
+// addrFor returns the latest address of a name if that is free, or else a new one. n.mu is held.
+func (n *Network) addrFor(name string) netip.AddrPort {
 	addr, known := n.last[name]
 	if !known || n.live[addr] != nil {
-		addr = n.unusedAddr()
+		return n.unusedAddr()
 	}
-	return n.connect(name, addr)
+	return addr
 }
 
 // TransportAt is [Network.Transport] for a node at this address. If addr is the zero

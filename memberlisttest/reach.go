@@ -1,6 +1,10 @@
 package memberlisttest
 
-import "slices"
+import (
+	"iter"
+	"maps"
+	"slices"
+)
 
 // This file tells a Cluster who can reach whom.
 
@@ -36,15 +40,32 @@ func (n *Network) parts(names []string) (parts [][]string) {
 	return parts
 }
 
-// unknownInPartition returns the names in the present partition that no node has had.
-func (n *Network) unknownInPartition() (names []string) {
+// noteNames remembers the names in a fault, which may be mistyped.
+func (n *Network) noteNames(names ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for name := range n.topology.groups {
-		if _, known := n.last[name]; !known {
-			names = append(names, name)
+	for _, name := range names {
+		if name != Any {
+			n.inFaults[name] = true
 		}
 	}
-	slices.Sort(names)
-	return names
+}
+
+// unknownInFaults returns the names in all faults so far that no node has had.
+func (n *Network) unknownInFaults() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.unknown(maps.Keys(n.inFaults))
+}
+
+// unknownInPartition returns the names in the present partition that no node has had.
+func (n *Network) unknownInPartition() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.unknown(maps.Keys(n.topology.groups))
+}
+
+// unknown returns those names that no node has had, sorted. n.mu is held.
+func (n *Network) unknown(names iter.Seq[string]) []string {
+	return slices.DeleteFunc(slices.Sorted(names), func(name string) bool { return n.last[name].IsValid() })
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/resolve"
 )
 
@@ -16,6 +17,8 @@ import (
 // so it can be the Transport of a memberlist.Config. [Network.Transport] makes one. All
 // methods may be called from any goroutine.
 type Transport struct {
+	nodes // that run on this transport
+
 	network *Network
 	name    string
 	addr    netip.AddrPort
@@ -30,6 +33,8 @@ type Transport struct {
 	outbox []parcel    // packets that were written while the node was paused
 	closed bool
 }
+
+type nodes = peek.Process
 
 var _ memberlist.NodeAwareTransport = (*Transport)(nil)
 

@@ -68,6 +68,7 @@ func Create(conf *Config) (*Serf, error) {
 		go s.snapshotLoop()
 		s.step(func(c *core.Core, now time.Time) { c.Rejoin(now, previous.Alive, previous.Failed) })
 	}
+	peek.RunsOn(conf.MemberlistConfig.Transport, s)
 	return s, nil
 }
 
@@ -85,7 +86,7 @@ func unshared(conf *memberlist.Config) *memberlist.Config {
 func newSerf(original *Config, conf Config) *Serf {
 	s := &Serf{
 		conf: conf, callersConf: original,
-		log: logs.New(conf.Slog, conf.Logger, conf.LogOutput), meter: meter.New(conf.MetricLabels),
+		log: logs.New(conf.Slog, conf.Logger, logs.OrFallback(conf.LogOutput, conf.MemberlistConfig.LogOutput)), meter: meter.New(conf.MetricLabels),
 		waits: map[core.Ticket]chan<- bool{}, asked: map[core.QueryID]*QueryResponse{}, dropped: map[string]uint64{},
 		created: make(chan struct{}), closed: make(chan struct{}), joinTurn: make(turn, 1),
 	}

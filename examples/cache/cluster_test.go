@@ -38,15 +38,15 @@ func (l listener) Accept() (net.Conn, error) {
 
 // With these two methods, a memberlisttest.Cluster can run replicas.
 func (r *replica) Memberlist() *memberlist.Memberlist { return r.list }
-func (r *replica) Close() error                       { return r.server.Close() }
+func (r *replica) Close() error                       { return r.stop() }
 
 func TestNoRequestFailsInARollingRestart(t *testing.T) {
 	defer func(real http.RoundTripper) { http.DefaultTransport = real }(http.DefaultTransport)
 	synctest.Test(t, func(t *testing.T) {
 		var c *memberlisttest.Cluster[*replica]
-		c = memberlisttest.NewClusterOf(t, 0, func(conf *memberlist.Config) (*replica, error) {
+		c = memberlisttest.NewClusterWithSeeds(t, 0, func(conf *memberlist.Config, seeds []string) (*replica, error) {
 			conf.Label = "shop"
-			return start(t.Context(), conf, "10.0.0.1", listener{c.Network.Transport(conf.Name + "-http"), make(chan struct{})})
+			return start(t.Context(), conf, strings.Join(seeds, ","), listener{c.Network.Transport(conf.Name + "-http"), make(chan struct{})})
 		})
 		c.Network.SetFaults(memberlisttest.Faults{Latency: time.Millisecond})
 		replicas := []*replica{c.Add("a"), c.Add("b"), c.Add("c"), c.Add("d")}
@@ -67,7 +67,11 @@ func TestNoRequestFailsInARollingRestart(t *testing.T) {
 					put(key)
 				}
 			})
-			must(0, replicas[i].stop())
+			name := replicas[i].list.LocalNode().Name
+			c.Stop(name)
+			if why, _ := replicas[0].list.Explain(name); why.State != memberlist.StateLeft {
+				t.Errorf("%s is %v after its shutdown", name, why.State)
+			}
 			c.Add(fmt.Sprint("new", i))
 			requests.Wait()
 		}
@@ -105,7 +109,7 @@ func TestPartitionGivesAKeyTwoOwners(t *testing.T) {
 	})
 }
 
-// These replicas must find each other through their seeds, so no Cluster joins them.
+// The first replica is not among its own seeds, as it would be in a Cluster.
 func TestReplicaIsReadyWhenItHasJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{})

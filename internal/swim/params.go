@@ -107,6 +107,9 @@ const (
 // MaxWires is the highest value of Params.Wires.
 const MaxWires = 4
 
+// DefaultWires is the number of wires of a node on real sockets.
+const DefaultWires = 2
+
 // A write that takes SlowWrite or longer is slow.
 const SlowWrite = 100 * time.Millisecond
 

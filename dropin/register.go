@@ -1,0 +1,5 @@
+package memberlist
+
+import "github.com/swimguard/memberlist"
+
+func init() { memberlist.RegisterDropIn() }

@@ -1,0 +1,5 @@
+package serf
+
+import "github.com/swimguard/memberlist"
+
+func init() { memberlist.RegisterDropIn() }

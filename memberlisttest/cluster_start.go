@@ -1,0 +1,135 @@
+package memberlisttest
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/peek"
+)
+
+const (
+	// serviceTimeout is how long the code of a service may take to start or to end.
+	serviceTimeout = 5 * time.Minute
+
+	// startGap is how long a constructor runs alone. After that, it may be waiting for the next member.
+	startGap = time.Second
+)
+
+// startAll starts members together. All have their addresses before the first one runs.
+func (c *Cluster[M]) startAll(names ...string) {
+	c.t.Helper()
+	others := c.running()
+	var seeds []string
+	for _, p := range others {
+		seeds = append(seeds, p.transport.Addr())
+	}
+	for _, name := range names {
+		seeds = append(seeds, c.Network.reserve(name).String())
+	}
+	for _, name := range names {
+		p := c.launch(name, slices.Clone(seeds))
+		c.starting = append(c.starting, p)
+		if ends(p.created, startGap) {
+			c.checkCreated(p)
+		}
+	}
+	for len(c.starting) > 0 {
+		p := c.starting[0]
+		c.awaitStart(p)
+		c.starting = c.starting[1:]
+		c.put(p)
+		if !c.serviceJoins && len(others) > 0 {
+			c.join(p, others)
+		}
+	}
+}
+
+// launch calls the constructor of a member, and does not wait for it.
+func (c *Cluster[M]) launch(name string, seeds []string) *process[M] {
+	p := &process[M]{name: name, transport: c.Network.Transport(name)}
+	conf := newConfig()
+	conf.Name = name
+	conf.Transport = p.transport
+	conf.LogOutput = c.log.of(name)
+	p.err = errors.New("its constructor has ended the test") // as t.Fatal and t.Skip do
+	p.created = background(func() {
+		p.member, p.err = c.create(conf, seeds)
+		p.probeInterval = conf.ProbeInterval
+	})
+	return p
+}
+
+// awaitStart fails the test unless p starts with the given name and address.
+func (c *Cluster[M]) awaitStart(p *process[M]) {
+	c.t.Helper()
+	if !ends(p.created, c.serviceTimeout()) {
+		advice := "use NewClusterWithSeeds, because this cluster joins a member only afterwards"
+		if c.serviceJoins {
+			advice = "check that it joins the given seeds, and that enough members run"
+		}
+		c.t.Fatalf("memberlisttest: the constructor of %s has not returned after %v; if it waits for other members, %s",
+			p.name, c.serviceTimeout(), advice)
+	}
+	c.checkCreated(p)
+	p.list = c.listOf(p.member)
+	if p.list == nil {
+		c.t.Fatalf("memberlisttest: the Memberlist of %s is nil", p.name)
+	}
+	peek.RunsOn(p.transport, p.list) // Create has not done that if the service wraps the transport
+	if self := p.list.LocalNode(); self.Name != p.name || self.Address() != p.transport.Addr() {
+		c.t.Fatalf("memberlisttest: %s at %s has started as %s at %s; keep the Name and the Transport of the given Config, "+
+			"and with package serf, set NodeName to that Name", p.name, p.transport.Addr(), self.Name, self.Address())
+	}
+}
+
+// checkCreated ends the test unless the constructor of p, which has ended, has succeeded.
+func (c *Cluster[M]) checkCreated(p *process[M]) {
+	c.t.Helper()
+	if p.err == nil {
+		return
+	}
+	if c.t.Skipped() {
+		c.t.SkipNow()
+	}
+	c.t.Fatalf("memberlisttest: %s does not start: %v", p.name, p.err)
+}
+
+// join gives p one seed that it can reach, and all that it cannot. So p finds the other side after
+// a partition, whoever runs then.
+func (c *Cluster[M]) join(p *process[M], others []*process[M]) {
+	var seeds []string
+	hasReachable := false
+	for _, other := range others {
+		reachable := c.Network.canDial(p.name, other.name)
+		if reachable && hasReachable {
+			continue
+		}
+		hasReachable = hasReachable || reachable
+		seeds = append(seeds, other.name+"/"+other.transport.Addr())
+	}
+	_, err := p.list.Join(seeds)
+	c.logError(p, "Join", err)
+}
+
+func (c *Cluster[M]) serviceTimeout() time.Duration { return max(serviceTimeout, c.Timeout) }
+
+// background runs code of the service, which may never return. The result is closed when it has.
+func background(f func()) <-chan struct{} {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		f()
+	}()
+	return done
+}
+
+// ends reports whether done is closed within the timeout.
+func ends(done <-chan struct{}, timeout time.Duration) bool {
+	select {
+	case <-done:
+		return true
+	case <-time.After(timeout):
+		return false
+	}
+}

@@ -1,0 +1,118 @@
+package memberlisttest
+
+import (
+	"context"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/peek"
+)
+
+const (
+	// leaveTimeout is how long [Cluster.Stop] lets Leave take.
+	leaveTimeout = 5 * time.Second
+
+	// stopTimeout ends the context of a service's Shutdown.
+	stopTimeout = time.Minute
+
+	// instant is a wait in virtual time that lasts until all other goroutines are blocked.
+	instant = time.Nanosecond
+)
+
+// Kill lets a member crash: its connections close, and its Memberlist, Serf and view.Group stop
+// without a word to the others. For a host that loses power, call [Network.Partition] first.
+//
+// Go cannot kill goroutines, so Kill then calls the Shutdown or Close of the service, with a
+// context that has ended. That method can still write files. Kill waits for it, except that a
+// cluster from [NewClusterWithSeeds] lets no virtual time pass for that.
+func (c *Cluster[M]) Kill(name string) {
+	c.t.Helper()
+	p := c.named(name)
+	if p.closed != nil {
+		return
+	}
+	c.exit(p)
+	c.beginClose(p, 0)
+	if !c.serviceJoins || ownBubble() == "" {
+		c.awaitClose(p)
+	}
+	time.Sleep(instant) // for whatever ends with the Memberlist, such as the lock on a view's Dir
+}
+
+// Stop ends a member gracefully: it leaves the cluster, and shuts down.
+// In a cluster from [NewClusterWithSeeds], leaving is up to the Shutdown or Close of the service.
+func (c *Cluster[M]) Stop(name string) {
+	c.t.Helper()
+	p := c.named(name)
+	if !c.serviceJoins && p.transport.isOpen() {
+		c.logError(p, "Leave", p.leave())
+	}
+	c.shutDown(p)
+}
+
+func (p *process[M]) leave() error {
+	if member, ok := any(p.member).(interface{ Leave() error }); ok {
+		return member.Leave()
+	}
+	return p.list.Leave(leaveTimeout)
+}
+
+// shutDown lets the service end itself, and then ends what it has left running.
+func (c *Cluster[M]) shutDown(p *process[M]) {
+	c.t.Helper()
+	if p.closed != nil {
+		return
+	}
+	c.beginClose(p, stopTimeout)
+	c.awaitClose(p)
+	c.exit(p)
+}
+
+// exit does what the end of a process does to its member.
+func (c *Cluster[M]) exit(p *process[M]) {
+	p.transport.Shutdown()
+	peek.ShutDown(&p.transport.nodes)
+	c.Network.Resume(p.name)
+}
+
+// beginClose calls the closers of a service, once its constructor has returned one.
+func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
+	p.closed = background(func() {
+		<-p.created
+		if p.err != nil {
+			return
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		for _, method := range closersOf(p.member) {
+			err := method.call(ctx)
+			if timeout > 0 { // after a kill, errors are the rule
+				c.logError(p, method.name, err)
+			}
+		}
+	})
+}
+
+func (c *Cluster[M]) awaitClose(p *process[M]) {
+	c.t.Helper()
+	if !ends(p.closed, c.serviceTimeout()) {
+		c.t.Errorf("memberlisttest: the Shutdown or Close of %s has not returned after %v; "+
+			"it must also return if no member answers, and if its Memberlist is shut down", p.name, c.serviceTimeout())
+	}
+}
+
+// close is the cleanup after the test.
+func (c *Cluster[M]) close() {
+	c.t.Helper()
+	c.log.close() // so that a failure is the last thing in the test's output
+	if unknown := c.Network.unknownInFaults(); len(unknown) > 0 {
+		c.t.Logf("memberlisttest: the test has set a fault for %q, but the members were %q", unknown, c.names)
+	}
+	for _, p := range c.starting {
+		c.exit(p)
+		c.beginClose(p, 0)
+	}
+	for _, p := range c.all() {
+		c.shutDown(p)
+	}
+	c.Network.Close()
+}
