@@ -3,6 +3,7 @@ package memberlisttest
 import (
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -12,7 +13,10 @@ import (
 // Virtual time stops at the end of a synctest bubble, and the runtime panics if a goroutine is
 // left, even one that only sleeps. Stack traces are the only place that names a goroutine's bubble.
 
-var bubbleInTrace = regexp.MustCompile(`\Agoroutine .*, synctest bubble (\d+)`)
+var (
+	bubbleInTrace  = regexp.MustCompile(`\Agoroutine .*, synctest bubble (\d+)`)
+	libraryInTrace = regexp.MustCompile(`\n` + regexp.QuoteMeta(module) + `[a-z/]*\.`)
+)
 
 // bubbleOf returns the number of the bubble in a goroutine's stack trace, or "".
 func bubbleOf(trace string) string {
@@ -48,7 +52,7 @@ func leftIn(bubble string) (traces []string) {
 // cleanup runs after that of the others.
 var awaitedBubbles sync.Map
 
-// awaitGoroutinesAtEnd lets virtual time pass after the test, until its goroutines have ended.
+// awaitGoroutinesAtEnd lets virtual time pass after the test, until the members' goroutines have ended.
 // One that stays is no failure yet, because a cleanup function that runs later may end it.
 func awaitGoroutinesAtEnd(t testing.TB) {
 	bubble := ownBubble()
@@ -58,6 +62,11 @@ func awaitGoroutinesAtEnd(t testing.TB) {
 	if _, awaited := awaitedBubbles.LoadOrStore(bubble, true); awaited {
 		return
 	}
+	// A goroutine that the test has started by itself may check something until a later cleanup.
+	fromTest := " in goroutine " + strings.Fields(stackTraces(false))[1] + "\n"
+	ofMember := func(trace string) bool {
+		return !strings.Contains(trace, fromTest) || libraryInTrace.MatchString(trace)
+	}
 	t.Cleanup(func() {
 		defer awaitedBubbles.Delete(bubble)
 		began := time.Now()
@@ -65,12 +74,14 @@ func awaitGoroutinesAtEnd(t testing.TB) {
 		for _, after := range []time.Duration{time.Nanosecond, time.Second, 10 * time.Second, time.Minute, serviceTimeout} {
 			time.Sleep(after - time.Since(began))
 			left = leftIn(bubble)
-			if len(left) == 0 {
-				return
+			if !slices.ContainsFunc(left, ofMember) {
+				break
 			}
 		}
-		t.Logf("memberlisttest: %d goroutines still run %v after the test, which makes synctest panic. "+
-			"End them in a method Close or Shutdown of your service, or when t.Context() is done. One of them:\n%s",
-			len(left), serviceTimeout, left[0])
+		if len(left) > 0 {
+			t.Logf("memberlisttest: goroutines still run %v after the test, so synctest panics unless a later cleanup ends them. "+
+				"End them in a method of your service that is named Close or Shutdown, or when t.Context() is done. "+
+				"The first of %d:\n%s", time.Since(began).Round(time.Second), len(left), left[0])
+		}
 	})
 }

@@ -30,6 +30,7 @@ type Cluster[M any] struct {
 	listOf       func(M) *memberlist.Memberlist
 	serviceJoins bool          // and leaves: see NewClusterWithSeeds
 	starting     []*process[M] // not yet in processes
+	killed       []*process[M] // whose closers Kill has not waited for
 
 	mu        sync.Mutex
 	names     []string               // in the order in which they were added
@@ -96,7 +97,7 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 //
 // seeds has the addresses, such as "10.0.0.1:7946", of all members that run or are being started,
 // including this one. create may wait for other members: after a second, the next of the first
-// size members starts beside it.
+// size members starts beside it. With RequireNodeNames, join "n1/n1" and so on instead.
 func NewClusterWithSeeds[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(conf *memberlist.Config, seeds []string) (M, error)) *Cluster[M] {
 	t.Helper()
 	if create == nil {

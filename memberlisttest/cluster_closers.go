@@ -2,6 +2,7 @@ package memberlisttest
 
 import (
 	"context"
+	"fmt"
 	"reflect"
 	"runtime"
 	"slices"
@@ -13,11 +14,29 @@ type closer struct {
 	call func(context.Context) error
 }
 
+// plainCloser returns the name of the preferred closer without a context, or "".
+func plainCloser(service any) string {
+	if plain := plainClosers(service); len(plain) > 0 {
+		return plain[0].name
+	}
+	return ""
+}
+
+// try is call with an error in place of a panic.
+func (c closer) try(ctx context.Context) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("panic: %v", cause)
+		}
+	}()
+	return c.call(ctx)
+}
+
 // closersOf returns the methods that end a service: one of its own, because a second may do the
 // same again, and then those that it inherits from this library, which may be called twice.
 func closersOf(service any) []closer {
 	var own, inherited []closer
-	for _, c := range allClosers(service) {
+	for _, c := range append(plainClosers(service), contextClosers(service)...) {
 		switch {
 		case isFromLibrary(reflect.TypeOf(service), c.name):
 			inherited = append(inherited, c)
@@ -28,8 +47,8 @@ func closersOf(service any) []closer {
 	return append(own, inherited...)
 }
 
-// allClosers returns the closers of a service, the preferred one first.
-func allClosers(service any) (all []closer) {
+// plainClosers returns the closers without a context, the preferred one first.
+func plainClosers(service any) (all []closer) {
 	if s, ok := service.(interface{ Shutdown() error }); ok {
 		all = append(all, closer{"Shutdown", func(context.Context) error { return s.Shutdown() }})
 	}
@@ -42,6 +61,10 @@ func allClosers(service any) (all []closer) {
 	if s, ok := service.(interface{ Close() }); ok {
 		all = append(all, neverFails("Close", func(context.Context) { s.Close() }))
 	}
+	return all
+}
+
+func contextClosers(service any) (all []closer) {
 	if s, ok := service.(interface{ Shutdown(context.Context) error }); ok {
 		all = append(all, closer{"Shutdown", s.Shutdown})
 	}

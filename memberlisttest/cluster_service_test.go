@@ -61,6 +61,11 @@ func TestClusterEndsAServiceThatDoesNotStart(t *testing.T) {
 				return waitingFor(2)(conf, []string{"10.0.0.1:7947"})
 			})
 		},
+		"the Memberlist of n1 is nil": func(t testing.TB) {
+			memberlisttest.NewClusterOf(t, 1, func(*memberlist.Config) (closingService, error) {
+				return closingService{service: new(service)}, nil
+			})
+		},
 		"set NodeName": func(t testing.TB) {
 			memberlisttest.NewClusterOf(t, 1, func(list *memberlist.Config) (*serf.Serf, error) {
 				conf := serf.DefaultConfig()
@@ -212,7 +217,7 @@ func TestClusterNamesAGoroutineThatStays(t *testing.T) {
 		t.Cleanup(func() { close(stop) })
 		memberlisttest.NewCluster(t, 2, func(*memberlist.Config) { go forgottenLoop(stop) })
 	})
-	for _, want := range []string{": 2 goroutines", "Close or Shutdown", "forgottenLoop"} {
+	for _, want := range []string{"first of 2:", "Close or Shutdown", "forgottenLoop"} {
 		if !strings.Contains(f.logged, want) {
 			t.Errorf("the log is %q, want %q in it", f.logged, want)
 		}
@@ -255,4 +260,41 @@ func TestWaitFailsWithoutARunningMember(t *testing.T) {
 	if !strings.Contains(f.failure, "no member runs") {
 		t.Errorf("the failure is %q", f.failure)
 	}
+}
+
+// closesOnce panics in a second Shutdown.
+type closesOnce struct {
+	*service
+	done chan struct{}
+}
+
+func (s closesOnce) Shutdown(context.Context) { close(s.done) }
+
+func TestTestMayCloseItsServiceItself(t *testing.T) {
+	f := record(t, func(t testing.TB) {
+		c := memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (closesOnce, error) {
+			s, err := newService(conf)
+			return closesOnce{s, make(chan struct{})}, err
+		})
+		c.Member("n1").Shutdown(t.Context())
+		c.Stop("n1")
+	})
+	if log := f.output.String(); f.failure != "" || !strings.Contains(log, "Shutdown has failed: panic: close of closed") {
+		t.Errorf("the failure is %q, and the log:\n%s", f.failure, log)
+	}
+}
+
+func TestWatchdogOfTheTestSeesNoTimePassAfterwards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stop := make(chan struct{})
+		t.Cleanup(func() { close(stop) })
+		memberlisttest.NewCluster(t, 2, nil)
+		go func() {
+			select {
+			case <-stop:
+			case <-time.After(time.Second):
+				t.Error("the cleanup has waited for the test's own goroutine")
+			}
+		}()
+	})
 }

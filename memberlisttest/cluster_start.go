@@ -2,6 +2,7 @@ package memberlisttest
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -74,7 +75,8 @@ func (c *Cluster[M]) awaitStart(p *process[M]) {
 	c.checkCreated(p)
 	p.list = c.listOf(p.member)
 	if p.list == nil {
-		c.t.Fatalf("memberlisttest: the Memberlist of %s is nil", p.name)
+		p.err = fmt.Errorf("the Memberlist of %s is nil", p.name)
+		c.t.Fatalf("memberlisttest: %v", p.err)
 	}
 	peek.RunsOn(p.transport, p.list) // Create has not done that if the service wraps the transport
 	if self := p.list.LocalNode(); self.Name != p.name || self.Address() != p.transport.Addr() {
@@ -91,6 +93,10 @@ func (c *Cluster[M]) checkCreated(p *process[M]) {
 	}
 	if c.t.Skipped() {
 		c.t.SkipNow()
+	}
+	if old := c.processes[p.name]; slices.Contains(c.killed, old) && !ends(old.closed, instant) {
+		c.t.Logf("memberlisttest: the Shutdown or Close of the killed %s still runs; if it holds a lock, "+
+			"let it return when its context ends, or sleep before Restart", p.name)
 	}
 	c.t.Fatalf("memberlisttest: %s does not start: %v", p.name, p.err)
 }

@@ -32,7 +32,9 @@ func (c *Cluster[M]) Kill(name string) {
 	}
 	c.exit(p)
 	c.beginClose(p, 0)
-	if !c.serviceJoins || ownBubble() == "" {
+	if c.serviceJoins && ownBubble() != "" {
+		c.killed = append(c.killed, p)
+	} else {
 		c.awaitClose(p)
 	}
 	time.Sleep(instant) // for whatever ends with the Memberlist, such as the lock on a view's Dir
@@ -45,6 +47,9 @@ func (c *Cluster[M]) Stop(name string) {
 	p := c.named(name)
 	if !c.serviceJoins && p.transport.isOpen() {
 		c.logError(p, "Leave", p.leave())
+	}
+	if c.serviceJoins && p.closed == nil && len(closersOf(p.member)) == 0 {
+		c.t.Logf("memberlisttest: %s stops without leaving, because %T has no method Close or Shutdown", name, p.member)
 	}
 	c.shutDown(p)
 }
@@ -84,7 +89,13 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		for _, method := range closersOf(p.member) {
-			err := method.call(ctx)
+			// Tests with NewClusterOf may call the other closers themselves, and a second call
+			// often panics.
+			call := method.try
+			if c.serviceJoins || method.name == plainCloser(p.member) {
+				call = method.call
+			}
+			err := call(ctx)
 			if timeout > 0 { // after a kill, errors are the rule
 				c.logError(p, method.name, err)
 			}
@@ -115,4 +126,7 @@ func (c *Cluster[M]) close() {
 		c.shutDown(p)
 	}
 	c.Network.Close()
+	for _, p := range c.killed {
+		c.awaitClose(p)
+	}
 }

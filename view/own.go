@@ -16,6 +16,9 @@ const Leadership = state.Leadership
 // newest view, and may be above that of a running function of Own: give a store only one of the two. Owns takes no
 // lock and allocates nothing.
 func (g *Group) Owns(key string) (token uint64, ok bool) {
+	if g.driver.ctx.Err() != nil {
+		return 0, false
+	}
 	return g.driver.rights.Load().Holds(key, g.driver.now())
 }
 

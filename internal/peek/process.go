@@ -28,7 +28,9 @@ func RunsOn(transport any, node Node) {
 		p := t.process()
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.nodes = append(p.nodes, node)
+		if !slices.Contains(p.nodes, node) {
+			p.nodes = append(p.nodes, node)
+		}
 	}
 }
 

@@ -69,26 +69,34 @@ func TestStoreRefusesAnOldLeader(t *testing.T) {
 		var db store
 		var writes atomic.Int32
 		frozen := make(chan string, 1)
-		resume := make(chan struct{})
+		result := make(chan error, 1)
+		held, release := context.WithCancel(t.Context())
+		defer release()
 		c := memberlisttest.NewClusterWithSeeds(t, 3, func(conf *memberlist.Config, join []string) (*worker, error) {
 			return newWorker(conf, join, func(token uint64, value string) error {
-				if writes.Add(1) == 1 { // the first leader freezes just before its write
-					frozen <- conf.Name
-					<-resume
+				if writes.Add(1) > 1 {
+					return db.Write(token, value)
 				}
-				return db.Write(token, value)
+				frozen <- conf.Name // the first leader freezes just before its write
+				<-held.Done()
+				err := db.Write(token, value)
+				result <- err
+				return err
 			})
 		})
-		time.Sleep(30 * time.Second) // until all three vote
-		old := <-frozen
-		c.Network.Pause(old)
-		time.Sleep(30 * time.Second) // another member leads, and writes
-		want := db.Value()
+		time.Sleep(30 * time.Second)
+		if len(frozen) == 0 {
+			t.Fatal("nobody leads")
+		}
+		c.Network.Pause(<-frozen)
+		time.Sleep(30 * time.Second)
+		if db.Value() == "" {
+			t.Fatal("no other member has taken over")
+		}
 
-		close(resume)
-		time.Sleep(time.Second)
-		if got := db.Value(); got != want {
-			t.Errorf("the old leader has replaced %q by %q", want, got)
+		release()
+		if err := <-result; err == nil {
+			t.Error("the store has accepted the old leader's write")
 		}
 	})
 }

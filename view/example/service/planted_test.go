@@ -34,7 +34,7 @@ func TestPlantedFaultsFailTheTestsOfThePage(t *testing.T) {
 			File:  "fencing_test.go",
 			Old:   "if token < s.highest {",
 			New:   "if token < s.highest && !unmended {",
-		}, "TestStoreRefusesAnOldLeader", `the old leader has replaced "n`},
+		}, "TestStoreRefusesAnOldLeader", "the store has accepted"},
 	}
 	var edits []unmend.Edit
 	for _, f := range faults {

@@ -1,11 +1,11 @@
-package memberlist_test
+package serf
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
 
-	memberlist "github.com/swimguard/memberlist/dropin"
+	"github.com/hashicorp/memberlist"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
