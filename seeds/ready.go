@@ -29,7 +29,7 @@ import (
 //     has no address at all. So neither a first start nor the loss of all members hangs, even if the others start only
 //     after this node is ready. The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
 //
-// A name counts as having no address only if DNS says so, and not while DNS is silent or fails.
+// A name whose look-up times out does not count as having no address.
 //
 // A load balancer that leads to the node itself may lead to others next time, so the node tries it for that minute.
 // A node that is not among its seeds, or whose join a seed refuses, stays unready until it has joined. So in Kubernetes the
@@ -104,7 +104,7 @@ func (r *readiness) balancers(members int, isMember map[string]bool) (found []st
 
 // noteLookups follows the look-ups of a round. failure is the error of the source.
 func (r *readiness) noteLookups(failure error) {
-	r.dnsFailed = resolve.ServerFailed(failure) || r.node.Readiness().DNSFailed.Load()
+	r.dnsFailed = resolve.TimedOut(failure) || r.node.Readiness().DNSFailed.Load()
 }
 
 // update follows a round. isMember is the result of LookupSeeds, and complete says that the source has not failed.

@@ -73,9 +73,10 @@ func atLeastOne(what string, found []string, err error) ([]string, error) {
 // All returns the addresses of all sources, each once. If some fail, it returns their errors
 // together with the addresses of the others.
 //
-// All calls the sources in parallel. For [Follow] and [memberlist.Memberlist.JoinUntil], a slow
-// source does not hold back the new addresses of another: after 250 ms All ends the context of the
-// slow one, and returns what it has. They try those addresses, and call All again meanwhile.
+// All calls the sources in turn. For [Follow] and [memberlist.Memberlist.JoinUntil], it calls the
+// remaining ones in parallel after 200 ms, so slow sources that share state need a lock. Once new
+// addresses have waited for 250 ms, All ends the context of the slow sources, and returns what it
+// has. Follow and JoinUntil try those addresses, and call All again meanwhile.
 func All(sources ...Source) Source {
 	return func(ctx context.Context) ([]string, error) { return resolve.Combine(ctx, sources) }
 }

@@ -55,8 +55,8 @@ func (f *follower) lookUpListed(ctx context.Context) (isMember map[string]bool, 
 	return isMember, err
 }
 
-// joinBatch joins batch. If the node is alone, and no address of batch accepts a connection within
-// joinTime, it gives batch up for the first address of rest that answers.
+// joinBatch joins batch. If the node is still alone after joinTime, it interrupts that for the
+// first address of rest that answers.
 func (f *follower) joinBatch(ctx context.Context, batch, rest []string) {
 	if len(rest) == 0 || f.list.NumMembers() > 1 {
 		f.joinAll(ctx, batch)
@@ -70,13 +70,13 @@ func (f *follower) joinBatch(ctx context.Context, batch, rest []string) {
 		defer close(found)
 		node.JoinMeanwhile(attempt, peek.Meanwhile{
 			Work: func(offer func([]string)) {
-				if wait.Sleep(attempt, joinTime) && !node.IsJoining() && !node.KnowsOthers() {
+				if wait.Sleep(attempt, joinTime) && !node.KnowsOthers() {
 					offer(rest)
 					<-attempt.Done()
 				}
 			},
 			Join: func(address string) {
-				if attempt.Err() == nil {
+				if attempt.Err() == nil && !node.KnowsOthers() {
 					found <- address
 					giveUp()
 				}
@@ -87,5 +87,8 @@ func (f *follower) joinBatch(ctx context.Context, batch, rest []string) {
 	giveUp()
 	for address := range found {
 		f.joinOne(ctx, address)
+		if !node.KnowsOthers() { // a quick refusal must not displace a slow seed
+			f.joinAll(ctx, batch)
+		}
 	}
 }

@@ -30,9 +30,6 @@ type Seeds interface {
 	// join for the addresses of the other parts, as JoinMeanwhile does.
 	AskSource(ctx context.Context, source func(context.Context) ([]string, error), join func(address string)) ([]string, error)
 
-	// IsJoining reports whether a call of Join has a connection open.
-	IsJoining() bool
-
 	// IsOnlySeed reports whether the node is alone, and each of its seeds has led to itself.
 	IsOnlySeed() bool
 
@@ -72,7 +69,7 @@ type Readiness struct {
 	Joined  atomic.Bool // the node has joined, or has appeared to be the first member
 	Leaving atomic.Bool // package serf has begun a leave, which reaches the Memberlist later
 
-	DNSFailed atomic.Bool // a name server has failed in the last LookupSeeds
+	DNSFailed atomic.Bool // a name server has timed out in the last LookupSeeds
 }
 
 // SeedsOf takes a *memberlist.Memberlist. Package memberlist sets SeedsOf.

@@ -33,16 +33,17 @@ func IsName(arg string) bool {
 	return !ip.IsValid()
 }
 
-// ServerFailed reports whether any error in err is that of a name server that is silent or out of
-// order. Such an error does not say whether the name has addresses.
-func ServerFailed(err error) bool {
+// TimedOut reports whether any error in err is that of a silent name server. Other failures do not
+// count, because they can be permanent: a host may have no name server, or one that answers
+// SERVFAIL for names that it does not know.
+func TimedOut(err error) bool {
 	switch err := err.(type) {
 	case *net.DNSError:
-		return err.Temporary()
+		return err.Timeout()
 	case interface{ Unwrap() []error }:
-		return slices.ContainsFunc(err.Unwrap(), ServerFailed)
+		return slices.ContainsFunc(err.Unwrap(), TimedOut)
 	case interface{ Unwrap() error }:
-		return ServerFailed(err.Unwrap())
+		return TimedOut(err.Unwrap())
 	}
 	return false
 }

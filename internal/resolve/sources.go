@@ -3,6 +3,7 @@ package resolve
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 )
@@ -16,12 +17,24 @@ const (
 	// Patience is how long addresses that are known wait for those that are not known yet.
 	Patience = 250 * time.Millisecond
 
+	// inTurnTime is how long the parts of a source are called in turn, as they may share state.
+	inTurnTime = 200 * time.Millisecond
+
 	// maxEarly bounds the calls of one Ask that may return early.
 	maxEarly = 3
 )
 
 // ErrEarly is in the error of a combined source that has not waited for all its parts.
 var ErrEarly = errors.New("some sources of seeds have not answered yet")
+
+// PartsError has the errors of a combined source. The addresses that come with it are usable.
+type PartsError struct{ errs []error }
+
+// Error has one line for each error.
+func (e *PartsError) Error() string { return errors.Join(e.errs...).Error() }
+
+// Unwrap returns the errors.
+func (e *PartsError) Unwrap() []error { return e.errs }
 
 // Source is seeds.Source.
 type Source = func(context.Context) ([]string, error)
@@ -34,7 +47,7 @@ type Asker struct {
 // Ask returns the complete answer of source. Before that, it may pass partial answers to early.
 func (a *Asker) Ask(ctx context.Context, source Source, early func([]string)) ([]string, error) {
 	for n := 0; ; n++ {
-		c := &call{mayEndEarly: n < maxEarly, before: a.seen, seen: map[string]bool{}}
+		c := &call{began: time.Now(), mayEndEarly: n < maxEarly, before: a.seen, seen: map[string]bool{}}
 		found, err := source(context.WithValue(ctx, callKey{}, c))
 		var endedEarly bool
 		a.seen, endedEarly = c.close()
@@ -49,6 +62,7 @@ type callKey struct{}
 
 // call is one call of a source by an Asker. Nested calls of Combine share it.
 type call struct {
+	began       time.Time
 	mayEndEarly bool
 	before      map[string]bool
 
@@ -84,37 +98,62 @@ func (c *call) close() (seen map[string]bool, endedEarly bool) {
 	return seen, c.endedEarly
 }
 
-// Combine calls all parts at once. It returns their addresses in the order of the parts, each once,
-// and their errors. No part runs any longer when Combine returns.
+// Combine returns the addresses of all parts in their order, each once, and their errors. It calls
+// the parts in turn, unless an Asker waits for a slow one. No part runs after Combine has returned.
 func Combine(ctx context.Context, parts []Source) ([]string, error) {
-	c, asked := ctx.Value(callKey{}).(*call)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	found := make([][]string, len(parts))
 	errs := make([]error, len(parts))
-	done := make(chan int, len(parts))
-	for i, part := range parts {
-		go func() {
-			defer func() { done <- i }()
-			found[i], errs[i] = part(ctx)
-		}()
+	ask := func(ctx context.Context, i int) []string {
+		found[i], errs[i] = parts[i](ctx)
+		found[i] = slices.Clone(found[i]) // the next part may use the same buffer
+		return found[i]
 	}
+	if c, asked := ctx.Value(callKey{}).(*call); asked {
+		early := c.run(ctx, len(parts), ask)
+		errs = append(errs, early)
+	} else {
+		for i := range parts {
+			ask(ctx, i)
+		}
+	}
+	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+	if len(errs) > 0 {
+		return union(found), &PartsError{errs}
+	}
+	return union(found), nil
+}
+
+// run calls ask for each part, and returns ErrEarly if it has cancelled some of these calls.
+func (c *call) run(ctx context.Context, parts int, ask func(context.Context, int) []string) (early error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan []string, parts)
+	slow := time.After(inTurnTime - time.Since(c.began))
 	var overdue <-chan time.Time
-	var early error
-	for running := len(parts); running > 0; {
+	atOnce := 1
+	for begun, ended := 0, 0; ended < parts; {
+		for ; begun < min(parts, ended+atOnce); begun++ {
+			go func(i int) {
+				var found []string
+				defer func() { done <- found }()
+				found = ask(ctx, i)
+			}(begun)
+		}
 		select {
-		case i := <-done:
-			running--
-			if asked && c.note(found[i]) && overdue == nil {
+		case found := <-done:
+			ended++
+			if c.note(found) && overdue == nil {
 				overdue = time.After(Patience)
 			}
+		case <-slow:
+			atOnce = parts
 		case <-overdue:
 			early = ErrEarly
 			c.endEarly()
 			cancel()
 		}
 	}
-	return union(found), errors.Join(append(errs, early)...)
+	return early
 }
 
 func union(lists [][]string) (all []string) {

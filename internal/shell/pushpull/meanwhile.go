@@ -24,31 +24,31 @@ const (
 
 	// recheckPause follows a failed check of a node that is alone.
 	recheckPause = 2 * time.Second
+
+	// maxChecks bounds the sockets: with the exchanges of a Join, there are 64.
+	maxChecks = 64 - joinParallel
 )
 
 // JoinMeanwhile implements peek.Seeds.
 func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile) {
-	ctx, cancel := e.life.Bind(ctx)
-	c := &seedChecks{
-		e:        e,
-		ctx:      ctx,
-		skip:     m.Skip,
-		delay:    resolve.Patience + m.CheckDelay,
-		answered: make(chan swim.Endpoint),
-		seen:     map[netip.AddrPort]bool{},
+	limit := joinParallel
+	if e.inbox.Alone() {
+		limit = maxChecks
 	}
-	defer c.running.Wait()
-	defer cancel()
+	c := e.newChecks(ctx, limit)
+	defer c.stop()
+	c.skip = m.Skip
+	c.delay = resolve.Patience + m.CheckDelay
 	c.running.Go(func() {
-		defer cancel()
+		defer c.cancel()
 		m.Work(c.offer)
 	})
 	for {
 		select {
-		case <-ctx.Done():
+		case <-c.ctx.Done():
 			return
 		case to := <-c.answered:
-			if wait.Sleep(ctx, m.JoinDelay) && !e.hasMemberAt(to.Addr) {
+			if wait.Sleep(c.ctx, m.JoinDelay) && !e.hasMemberAt(to.Addr) {
 				m.Join(joinArgument(to))
 			}
 		}
@@ -69,10 +69,12 @@ func (e *Exchanger) hasMemberAt(at netip.AddrPort) bool {
 	return isThere(e.inbox.Self()) || slices.ContainsFunc(e.driver.Running(), isThere)
 }
 
-// seedChecks are the look-ups and checks of one call of JoinMeanwhile. All end with ctx.
+// seedChecks finds out which seeds answer. Its look-ups and checks end with ctx.
 type seedChecks struct {
 	e        *Exchanger
 	ctx      context.Context
+	cancel   context.CancelFunc
+	limit    int // of the addresses to check
 	skip     map[string]bool
 	delay    time.Duration // between an offer and its first check
 	answered chan swim.Endpoint
@@ -81,6 +83,23 @@ type seedChecks struct {
 	mu   sync.Mutex // leaf
 	seen map[netip.AddrPort]bool
 	next time.Time // the earliest start of the next check
+}
+
+func (e *Exchanger) newChecks(ctx context.Context, limit int) *seedChecks {
+	ctx, cancel := e.life.Bind(ctx)
+	return &seedChecks{
+		e:        e,
+		ctx:      ctx,
+		cancel:   cancel,
+		limit:    limit,
+		answered: make(chan swim.Endpoint),
+		seen:     map[netip.AddrPort]bool{},
+	}
+}
+
+func (c *seedChecks) stop() {
+	c.cancel()
+	c.running.Wait()
 }
 
 // offer checks the addresses of arguments for Join, unless the work ends soon.
@@ -108,21 +127,18 @@ func (c *seedChecks) lookUp(arg string) {
 	}
 	found, _ := c.e.resolve(c.ctx, arg) // the Join that follows the work reports errors
 	for _, to := range found {
-		if !c.skip[joinArgument(to)] && !c.e.hasMemberAt(to.Addr) {
-			c.start(to)
-		}
+		c.start(to)
 	}
 }
 
-// start begins to check an address, unless that has begun already or too many are being checked.
+// start begins to check an address that no member has, once and within the limit.
 func (c *seedChecks) start(to swim.Endpoint) {
-	limit := joinParallel
-	if c.e.inbox.Alone() {
-		limit = maxDials
+	if c.skip[joinArgument(to)] || c.e.hasMemberAt(to.Addr) {
+		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.seen[to.Addr] || len(c.seen) >= limit {
+	if c.seen[to.Addr] || len(c.seen) >= c.limit {
 		return
 	}
 	c.seen[to.Addr] = true

@@ -40,9 +40,6 @@ func (e *Exchanger) Answers(ctx context.Context, address string) bool {
 	return err == nil
 }
 
-// IsJoining implements peek.Seeds.
-func (e *Exchanger) IsJoining() bool { return e.joinStreams.Load() > 0 }
-
 // IsOnlySeed implements peek.Seeds.
 func (e *Exchanger) IsOnlySeed() bool { return driver.Get(e.driver, (*core.Core).IsOnlySeed) }
 
