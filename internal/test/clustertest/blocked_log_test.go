@@ -46,6 +46,8 @@ func TestMemberWithABlockedLoggerStaysWhileAnotherJoins(t *testing.T) {
 		defer close(writer.end)
 		writer.blocked.Store(true)
 		c.start("new", c.network.Transport("new"))
+		// A truncated ping makes the packet reader log.
+		c.network.Transport("stray").WriteTo([]byte{0, 0x81}, c.members[1].LocalNode().Address())
 		time.Sleep(time.Minute)
 		c.all(4)
 		c.quiet()
