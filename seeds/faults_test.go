@@ -153,8 +153,8 @@ func TestAllCallsSourcesInTurn(t *testing.T) {
 			w.t.Errorf("a direct call finds %v", found)
 		}
 		seed := w.start(1)
-		w.follow(w.start(0), sharing(100*time.Millisecond))
-		w.expect(time.Second, 2, seed)
+		w.follow(w.start(0), sharing(time.Second))
+		w.expect(1500*time.Millisecond, 2, seed)
 	})
 }
 

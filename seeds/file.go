@@ -18,7 +18,7 @@ const maxAddresses = 1 << 16
 // commas and semicolons separate them, they may have quotes, and # begins a comment. If a word is no address, the error
 // names the first such word and its line, and the other addresses are returned.
 func File(path string) Source {
-	return func(context.Context) (found []string, err error) {
+	return resolve.Independent(func(context.Context) (found []string, err error) {
 		text, err := usertext.ReadFile(path)
 		if err != nil {
 			return nil, err
@@ -39,7 +39,7 @@ func File(path string) Source {
 			return nil, fmt.Errorf("%s has more than %d addresses", path, maxAddresses)
 		}
 		return atLeastOne("file:"+path, found, err)
-	}
+	})
 }
 
 // withName returns the address that begins at item if its name has a comma, as in x,y/host. Otherwise it returns "".

@@ -12,6 +12,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -36,7 +37,7 @@ func DNS(name string) Source {
 	if err != nil {
 		host = strings.Trim(name, "[]")
 	}
-	return func(ctx context.Context) ([]string, error) {
+	return resolve.Independent(func(ctx context.Context) ([]string, error) {
 		ips, err := lookupHost(ctx, host)
 		var found []string
 		for _, ip := range ips {
@@ -46,12 +47,12 @@ func DNS(name string) Source {
 			found = append(found, ip)
 		}
 		return atLeastOne(name, found, err)
-	}
+	})
 }
 
 // SRV returns the hosts and ports in the SRV records of name, such as "_gossip._tcp.example.org".
 func SRV(name string) Source {
-	return func(ctx context.Context) ([]string, error) {
+	return resolve.Independent(func(ctx context.Context) ([]string, error) {
 		records, err := lookupSRV(ctx, name)
 		var found []string
 		for _, r := range records {
@@ -60,7 +61,7 @@ func SRV(name string) Source {
 			}
 		}
 		return atLeastOne("srv:"+name, found, err)
-	}
+	})
 }
 
 func atLeastOne(what string, found []string, err error) ([]string, error) {
@@ -73,12 +74,16 @@ func atLeastOne(what string, found []string, err error) ([]string, error) {
 // All returns the addresses of all sources, each once. If some fail, it returns their errors
 // together with the addresses of the others.
 //
-// All calls the sources in turn. For [Follow] and [memberlist.Memberlist.JoinUntil], it calls the
-// remaining ones in parallel after 200 ms, so slow sources that share state need a lock. Once new
-// addresses have waited for 250 ms, All ends the context of the slow sources, and returns what it
-// has. Follow and JoinUntil try those addresses, and call All again meanwhile.
+// All calls your own sources in turn. For [Follow] and [memberlist.Memberlist.JoinUntil], those of
+// this package run beside them. Once new addresses have waited for 250 ms, All ends the context of
+// the slow sources, and returns what it has. Follow and JoinUntil try those addresses, and call All
+// again meanwhile.
 func All(sources ...Source) Source {
-	return func(ctx context.Context) ([]string, error) { return resolve.Combine(ctx, sources) }
+	all := func(ctx context.Context) ([]string, error) { return resolve.Combine(ctx, sources) }
+	if slices.ContainsFunc(sources, resolve.OfProgram) {
+		return all
+	}
+	return resolve.Independent(all)
 }
 
 // Parse reads the syntax of the agent's flag -join. Each value is a list as in a [File], of:
@@ -110,7 +115,8 @@ func Parse(values ...string) (Source, error) {
 			if err := check(word); err != nil {
 				return nil, fmt.Errorf("%.80q: %w", word, err)
 			}
-			sources = append(sources, func(context.Context) ([]string, error) { return []string{word}, nil })
+			fixed := func(context.Context) ([]string, error) { return []string{word}, nil }
+			sources = append(sources, resolve.Independent(fixed))
 		}
 		items = behind(items, len(word))
 	}

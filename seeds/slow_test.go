@@ -56,6 +56,10 @@ func TestSlowSeedsDelayNoOther(t *testing.T) {
 	silenceDNS(t)
 	good, silent := fixed(addressOf(1)), addresses(10, 50)
 	slow := answersAfter(time.Second, addressOf(1))
+	parsed, err := Parse(addressOf(1))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for name, tt := range map[string]struct {
 		source Source
 		within time.Duration
@@ -64,7 +68,7 @@ func TestSlowSeedsDelayNoOther(t *testing.T) {
 		"many names":       {All(fixed(hostNames(40)...), good), time.Second},
 		"SRV":              {All(SRV("_a._tcp.invalid"), good), time.Second},
 		"DNS":              {All(DNS("a.invalid"), good), time.Second},
-		"nested":           {All(answersAfter(time.Hour), All(DNS("a.invalid"), good)), time.Second},
+		"nested":           {All(answersAfter(time.Hour), All(DNS("a.invalid"), parsed)), time.Second},
 		"three speeds":     {All(fixed(silent[0]), DNS("a.invalid"), slow), 2 * time.Second},
 		"silent addresses": {All(fixed(silent...), good), 3 * time.Second},
 	} {

@@ -3,6 +3,7 @@ package resolve
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -16,9 +17,6 @@ import (
 const (
 	// Patience is how long addresses that are known wait for those that are not known yet.
 	Patience = 250 * time.Millisecond
-
-	// inTurnTime is how long the parts of a source are called in turn, as they may share state.
-	inTurnTime = 200 * time.Millisecond
 
 	// maxEarly bounds the calls of one Ask that may return early.
 	maxEarly = 3
@@ -39,6 +37,19 @@ func (e *PartsError) Unwrap() []error { return e.errs }
 // Source is seeds.Source.
 type Source = func(context.Context) ([]string, error)
 
+// Independent marks a source of this library, which may run beside others. The sources of a
+// program may share state, so they always run in turn.
+func Independent(source Source) Source { return independent{source}.ask }
+
+type independent struct{ source Source }
+
+func (i independent) ask(ctx context.Context) ([]string, error) { return i.source(ctx) }
+
+// OfProgram reports whether source is not from Independent, whose results all have the same code.
+func OfProgram(source Source) bool {
+	return reflect.ValueOf(source).Pointer() != reflect.ValueOf(Independent(nil)).Pointer()
+}
+
 // Asker calls a source again and again. The zero value is ready for use, by one goroutine.
 type Asker struct {
 	seen map[string]bool // what the parts have returned in the last call
@@ -47,7 +58,7 @@ type Asker struct {
 // Ask returns the complete answer of source. Before that, it may pass partial answers to early.
 func (a *Asker) Ask(ctx context.Context, source Source, early func([]string)) ([]string, error) {
 	for n := 0; ; n++ {
-		c := &call{began: time.Now(), mayEndEarly: n < maxEarly, before: a.seen, seen: map[string]bool{}}
+		c := &call{mayEndEarly: n < maxEarly, before: a.seen, seen: map[string]bool{}}
 		found, err := source(context.WithValue(ctx, callKey{}, c))
 		var endedEarly bool
 		a.seen, endedEarly = c.close()
@@ -62,7 +73,6 @@ type callKey struct{}
 
 // call is one call of a source by an Asker. Nested calls of Combine share it.
 type call struct {
-	began       time.Time
 	mayEndEarly bool
 	before      map[string]bool
 
@@ -98,8 +108,8 @@ func (c *call) close() (seen map[string]bool, endedEarly bool) {
 	return seen, c.endedEarly
 }
 
-// Combine returns the addresses of all parts in their order, each once, and their errors. It calls
-// the parts in turn, unless an Asker waits for a slow one. No part runs after Combine has returned.
+// Combine returns the addresses of all parts in their order, each once, and their errors. For an
+// Asker, independent parts run at once. No part runs after Combine has returned.
 func Combine(ctx context.Context, parts []Source) ([]string, error) {
 	found := make([][]string, len(parts))
 	errs := make([]error, len(parts))
@@ -109,7 +119,7 @@ func Combine(ctx context.Context, parts []Source) ([]string, error) {
 		return found[i]
 	}
 	if c, asked := ctx.Value(callKey{}).(*call); asked {
-		early := c.run(ctx, len(parts), ask)
+		early := c.run(ctx, parts, ask)
 		errs = append(errs, early)
 	} else {
 		for i := range parts {
@@ -124,29 +134,31 @@ func Combine(ctx context.Context, parts []Source) ([]string, error) {
 }
 
 // run calls ask for each part, and returns ErrEarly if it has cancelled some of these calls.
-func (c *call) run(ctx context.Context, parts int, ask func(context.Context, int) []string) (early error) {
+func (c *call) run(ctx context.Context, parts []Source, ask func(context.Context, int) []string) (early error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	done := make(chan []string, parts)
-	slow := time.After(inTurnTime - time.Since(c.began))
-	var overdue <-chan time.Time
-	atOnce := 1
-	for begun, ended := 0, 0; ended < parts; {
-		for ; begun < min(parts, ended+atOnce); begun++ {
-			go func(i int) {
-				var found []string
-				defer func() { done <- found }()
-				found = ask(ctx, i)
-			}(begun)
+	done := make(chan []string, len(parts))
+	var inTurn []int
+	for i, part := range parts {
+		if OfProgram(part) {
+			inTurn = append(inTurn, i)
+		} else {
+			go func() { done <- ask(ctx, i) }()
 		}
+	}
+	go func() {
+		for _, i := range inTurn {
+			done <- ask(ctx, i)
+		}
+	}()
+	var overdue <-chan time.Time
+	for ended := 0; ended < len(parts); {
 		select {
 		case found := <-done:
 			ended++
 			if c.note(found) && overdue == nil {
 				overdue = time.After(Patience)
 			}
-		case <-slow:
-			atOnce = parts
 		case <-overdue:
 			early = ErrEarly
 			c.endEarly()
