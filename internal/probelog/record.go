@@ -1,5 +1,9 @@
 // Package probelog keeps a node's probes in 8 bytes each, and has the requests and answers with which
 // other members read them.
+//
+// A node answers only a few members at a time, at their known addresses. Forged pings can use up
+// these slots, and so keep the latency map empty. A false log changes what the map shows, but never
+// the member list.
 package probelog
 
 import (

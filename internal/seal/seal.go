@@ -14,6 +14,21 @@
 // previous is the header of the frame before, without its version. to is the name of the
 // recipient if the version is Addressed. The last part of a frame may be shorter, and its index
 // has the highest bit set.
+//
+// # Limits of replay protection
+//
+// A node does not save its sessions, so it accepts once more the packets of the last 2 to 4 s
+// before its start, and more if the sender's clock is ahead. If the node restarts with its clock
+// over 30 s behind the sender's, a packet of any age looks new for a minute when the node's clock
+// reaches its time, unless the node has heard from that process since its start.
+//
+// A node forgets the sessions beyond Sessions.Max. A sender's clock that was just set back can then
+// let a few seconds of packets in once more. Two nodes with the same name accept each other's
+// packets. A replayed ping gets an ack without gossip, and an old packet gets a challenge.
+//
+// A holder of the key can forge packets in another member's session. Nodes then drop that member's
+// gossip and user packets, until about a minute after the last forged packet. That alone removes no
+// member. Together with a suspect message, it removes the member until a push/pull.
 package seal
 
 import (

@@ -1,5 +1,13 @@
 // Package identity signs the records of this node, and checks the signatures and certificates of other members.
 // Both happen outside the driver's lock. The protocol decides which member may hold which key.
+//
+// Signature checks in gossip have a rate limit, so a flood takes a bounded share of the CPU. While
+// a malicious member exhausts that limit, joining nodes spread by push/pulls only, and with Require
+// a leave message counts as a failure. The flood can also remove a joining node for a while, at
+// nodes that have not heard from it yet. If that node has a certificate, the attacker must forge
+// sessions of encryption version 2 as well.
+//
+// No signature covers the messages of the Channel, or the flag that advertises it.
 package identity
 
 import (

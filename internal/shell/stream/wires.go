@@ -70,6 +70,12 @@ func (s *Streams) dialWire(d swim.Dial) (net.Conn, []byte, error) {
 }
 
 // acceptWire answers the request for a wire. If kept is true, the caller must not close the stream.
+//
+// A kept stream has no timeout. Without SealRequired, an outsider can open one with a replayed
+// request. If it comes from another host, its end has no effect while the neighbours' own are open.
+// From the member's own host, the request acts as a reset of that member's connection. An attacker
+// on the path can end a connection or forge its close notification with any policy. A living member
+// answers the pings that follow, and a later crash is noticed by probes.
 func (s *Streams) acceptWire(c *Conn) (kept bool, err error) {
 	var req wire.Ping
 	if err := c.Decode(req.Decode); err != nil {

@@ -2,6 +2,26 @@
 // node knows no member. A newcomer is a member whose name is not in the table. A member is unheard while no member
 // is known to have had an answer from it, so it may be invented. A question is a packet that the node sends at once
 // because of what another node has said about a member.
+//
+// # What invented members can still do
+//
+// The limit on newcomers does not apply to a member list that a node fetches from an address given
+// to Join, from a lost member while the node is alone, or from the member to which a busy seed
+// refers it. That member may be the attacker.
+//
+// Invented members can take the places of a member's neighbours, and so all its connections for
+// crash detection. Probes then notice its crash. A thousand invented members hide a crash for
+// minutes, but only if the attacker answers the pings to them.
+//
+// While invented members fill the gossip, an unheard member gets one ping before it is removed.
+// MayAskHost allows one such ping a minute to each of 64 hosts. An attacker who also invents a
+// member on a joining node's host, or on 64 others, can remove that node until the next push/pull.
+//
+// The cluster pings members that are invented at a third party's address until it declares them
+// dead. For each byte of the attacker it sends up to 60 bytes among 30 members, 140 among 150, and
+// ten times as much if the attacker compresses its packets. Each member sends about 1 KB a second,
+// and ten times as much or more if the names are long. Dead messages that are forged with that
+// address as their sender cause further pings.
 package admit
 
 import (

@@ -26,6 +26,9 @@ import (
 // has a new id. They are also enough soon after a crash, because the quick verdict has left the
 // member no time to restart. But then the node must still be alone at the next attempt, because a
 // node of another cluster needs time to join its own.
+//
+// An attacker with the key who reaches both sides of a partition can answer in the names of the
+// lost members, at its own address. The sides may then stay apart until the program calls Join.
 func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, s *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {
 	ids, alone := swim.ReceivedIDs(s.Cluster), s.Members == 1
 	l, seeds := h.named(to.Name), h.seedsAt(kind, to, s.At.Addr)

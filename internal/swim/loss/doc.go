@@ -17,5 +17,11 @@
 // 40 s if its loss falls to 30 % in both directions, 50 % in one, or UDP only. A link that is slower than 2 KB a second loses
 // the pings of a measurement, so its member is hidden too.
 //
+// Reports are not signed, even with identities. A forged report hides no member that answers a
+// node's own pings over UDP or TCP. It can hide one that is silent for over 2 s or loses a large
+// share of its packets, until that member has been well for 23 s. One member in four is hidden at
+// most. A forged recovery shows a lossy member until its next measurement, which begins 5 s later,
+// or up to 13 s later in a large cluster.
+//
 // Times are given for a ProbeInterval of 1 s, and scale with it. Those of a recovery do not grow beyond that.
 package loss

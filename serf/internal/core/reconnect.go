@@ -12,6 +12,9 @@ import (
 // Memberlist heals partitions by itself for some days. This file adds Serf's search, which has no end:
 // for failed members, also those that have restarted alone, and for the members of the snapshot.
 // An address may belong to another cluster by now, so the shell reads the table there first: see Recognize.
+//
+// Any holder of the key can make a failed member count as left. That ends the search for the
+// member, even if Join was given its address.
 
 // Contact is where a member was.
 type Contact struct {
