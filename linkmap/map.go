@@ -11,6 +11,16 @@
 // Then read [Map.Matrix], [Map.Series] and [Map.Findings].
 package linkmap
 
+// The files of this package follow the data:
+//
+//	map.go, collect.go   the members' probes, and how they are fetched
+//	cell.go, matrix.go   percentiles and loss; by pair and by time
+//	finding.go, alert.go what is broken, in words; alerts
+//	down.go, blame.go    failed members; the likeliest cause of lost pings
+//	direction.go         whether pings or acks are lost
+//	slow.go              usual ranges, and links that leave them
+//	peer.go              what a node's own probes say about one member
+
 import (
 	"cmp"
 	"maps"

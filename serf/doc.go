@@ -64,3 +64,14 @@
 //   - Call Join before the first UserEvent or Query, with a file or without. Until then the node's
 //     Lamport time is old, and other members may ignore its messages as old ones.
 package serf
+
+// The protocol is the struct Core in internal/core. This package is the shell around it:
+//
+//	create.go, serf.go     start, leave and stop
+//	member.go, join.go     the API about members; joining
+//	delegate.go, step.go   the calls of memberlist; how a step of the protocol is carried out
+//	event.go, deliver.go   events, and their delivery to the program
+//	ask.go, query.go       asking; answering
+//	keys.go, keyring.go    the same for keys
+//	internal/message       messages as bytes
+//	internal/snapshot      the file

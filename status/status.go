@@ -11,6 +11,20 @@
 // and metadata of all members. A slow client never delays the member.
 package status
 
+// The main files of this package:
+//
+//	status.go, guard.go    the Server and its paths; access control
+//	limits.go              how much clients may ask for
+//	members.go, events.go  the members, also failed ones; what has happened to them
+//	ownprobes.go           this node's own probes
+//	collector.go           fetches the probes of the others for a linkmap.Map
+//	past.go                what the map has found earlier
+//	map.go, pair.go        the map as JSON; the network path between two members
+//	watch.go, info.go      watched members; this node and its settings
+//	view.go                the group with agreed views, if the program has one
+//	metrics.go, sink.go    the series for Prometheus; those that come from go-metrics
+//	page.go, web/          the page
+
 import (
 	"cmp"
 	"context"

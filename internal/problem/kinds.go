@@ -1,5 +1,11 @@
 // Package problem has the list of a node's current problems. Status, the log, the metrics, the status page and
 // `memberlist info` all show that list.
+//
+// A new problem code needs one call of define, placed by how serious it is. Raise it with a Sign in
+// the root package's problems.go if it follows from the node's present state, with raises on a line
+// in package logs, or with Raise and Clear of the List. Test that it begins and ends in
+// internal/test/clustertest/problems_test.go. Then make golden writes its section of
+// docs/troubleshooting.md. A released code never changes.
 package problem
 
 import "slices"

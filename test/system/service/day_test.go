@@ -107,6 +107,9 @@ func upTo(rng *rand.Rand, d time.Duration) time.Duration {
 // randomDay draws the day of a seed. The kinds of days take turns, so that a short range of seeds
 // has them all: every second day has calls, and every eighth a size from sizeInTurn. Every third
 // and every eighth have missed changes.
+//
+// Every fourth day cuts a group off, if it has five members or more. The days 1 to 40, which CI
+// runs, include a size just above each of 10, 32, 64, 100 and 128.
 func randomDay(seed uint64) *scenario.Case {
 	rng := simnet.NewRand(seed, 9<<60)
 	day := &scenario.Case{Seed: seed, Clusters: 1, Ends: oneOf[time.Duration](rng, 3, 5, 8) * time.Minute, Settings: map[string]string{}}

@@ -16,6 +16,10 @@ import (
 // This file recognizes the known failures, which docs/guarantees.md lists, by evidence of their
 // causes. A check asks about each pair of replicas and each message, so a known failure hides no
 // other violation of the same check. The caller of each method of world must hold mu.
+//
+// The test prints "known failure" for each, and passes. To add one, write the narrowest condition
+// that its cause implies, and keep its day in testdata. The flags -run TestKnownFailures -known run
+// those days.
 
 // The causes.
 const (

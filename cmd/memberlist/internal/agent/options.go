@@ -93,6 +93,12 @@ func (s *seedsFlag) Set(text string) error {
 }
 
 // AddFlags adds the flags that set o. Each is also a variable and a key of -config.
+//
+// A new flag needs a field of Options and a line here. Validate it in check.go, and copy it into
+// the Config there. If it can change without a restart, handle it in reload.go. Add its name to a
+// group of the help in cmd/memberlist/flaggroups.go, test that it takes effect (as lossy_test.go
+// does), describe it in docs/agent.md, and run make golden. Other subcommands define their flags in
+// their own files.
 func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.name, "name", "", "`name` of this member, unique in the cluster (default: the host's name)")
 	fs.StringVar(&o.bind, "bind", "0.0.0.0:7946", "listen on this `host:port`, UDP and TCP; port 0 takes any free one")
