@@ -1,4 +1,4 @@
-# A StatefulSet for the Kubernetes program of docs/view.md, without its roster and with
+# A StatefulSet for view/example/kubernetes, without its roster and with
 #
 #   view.Config{Expect: 3, Dir: "/var/lib/worker"}
 #
@@ -36,6 +36,8 @@ spec:
       automountServiceAccountToken: false
       securityContext: {runAsUser: 65532, fsGroup: 65532}
       terminationGracePeriodSeconds: 60 # Drain plus ten times Lease
+      # A pod stays pending if the only nodes without a worker are full. Two pods can share a node
+      # if fewer than three nodes were available when they started.
       topologySpreadConstraints: # the loss of one node then leaves a quorum
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -54,6 +56,7 @@ spec:
           readinessProbe: # needs no other pod, so it cannot block a first start
             tcpSocket: {port: 7946}
             periodSeconds: 5
+            # The kubelet may run extra probes, which shorten this delay.
             successThreshold: 3 # usually 10 s to join: before Kubernetes 1.34, Parallel rollouts ignore minReadySeconds
           volumeMounts:
             - {name: keys, mountPath: /etc/worker, readOnly: true}

@@ -19,9 +19,13 @@ type Config struct {
 	// those that are starting, terminating or unreachable, and those that may return with their Dir. The group then
 	// bootstraps by itself, also after a lost quorum, when each name has answered and none has a lease.
 	//
-	// An extra name only delays that. A missing name can give two leaders, so the answer must come from a consistent
-	// read: not from DNS, a cache or Memberlist.Members. Package kubernetes has a Roster. The calls come one
-	// at a time, and ctx ends after 10 s. A member with a Roster does not use Expect.
+	// With the default Lease, jobs run again within 14 s once the roster has dropped the lost
+	// processes, the new ones have found each other, and the cancelled jobs have returned.
+	//
+	// An extra name only delays a bootstrap. A missing name can give two leaders, so the answer
+	// must come from a consistent read: not from DNS, a cache or Memberlist.Members. Package
+	// kubernetes has a Roster. The calls come one at a time, and ctx ends after 10 s. A member
+	// with a Roster does not use Expect.
 	Roster func(ctx context.Context) ([]string, error)
 
 	// Expect is how many members must meet to bootstrap the group. Set it to the number of replicas. With a lower
