@@ -49,6 +49,9 @@ archives:
       - src: deploy/grafana-dashboard.json
 
 # The package has no link named serf, because /usr/bin/serf belongs to Serf's package.
+# The package does not start the agent, but an upgrade restarts a running one. Its 00-key.json
+# requires a key file, so users whose settings contain the key itself must delete it. A purge
+# deletes /var/lib/memberlist, including the keys. Serf's package can stay installed.
 nfpms:
   - formats: [deb]
     file_name_template: "{{ .ConventionalFileName }}"
