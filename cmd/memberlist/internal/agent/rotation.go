@@ -68,6 +68,15 @@ func keyID(key string) string {
 	return id.String()
 }
 
+// serveKeys takes one step of a key rotation, or only lists the keys. Steps may be repeated, and
+// several agents may take them at once with the same keys.
+//
+// An agent that has not joined its seeds refuses a step. Force overrides that, for example to give
+// it the key of the others. A forced step can lock the agent out, and reaches the others if the
+// agent joins within a minute. An agent without seeds takes itself for the whole cluster after a
+// restart, so its steps succeed without reaching anybody.
+//
+// A step rewrites each member's key file without its comments. A reload at that moment can undo it.
 func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 	if !a.o.Config.EncryptionEnabled() { // the key would travel in the clear
 		return nil, httpapi.Errorf(http.StatusConflict, "this agent does not encrypt; make a key with keygen, and restart the agents one by one with -key-file and -plaintext send")
