@@ -30,6 +30,13 @@ type Options struct {
 	// Missed says that at least one message of the member from cannot be repaired, usually because this node or the sender was cut
 	// off for over a minute, or because Receive is too slow. Only messages sent after this node's Create count. The call comes within 30 s after the
 	// members reach each other again, also if the sender has stopped by then.
+	//
+	// Shorter faults can cause Missed too, for up to 3 minutes (5 with WAN timing): a pause or
+	// partition of over 10 s, a join of over 30 s, or a sender that stops within a minute of a
+	// network fault. So can a receiver that is leaving or loses over 30 % of its UDP round trips,
+	// and a sender that loses over 95 % of them and has lossy TCP (70 % with DisableTcpPings).
+	//
+	// Losses are detected for the current members and the last 2,048 former senders.
 	Missed func(from string)
 }
 

@@ -16,6 +16,9 @@
 // A member that the others have declared dead gets neither messages nor Missed until it rejoins, which heavy packet loss
 // can delay for hours.
 //
+// A member that loses up to 80 % of its outbound packets (30 % with DisableTcpPings) still gets
+// each message within 30 s.
+//
 // A node uses either this package or package serf, because both create the Memberlist.
 // All members should use this package: one that does not forwards nothing, and its Delegate gets the packets in
 // NotifyMsg. They begin with the bytes "\xc1mlb". The messages have the cluster's encryption, but are not signed, so any

@@ -25,6 +25,10 @@ import (
 // to about two a second. Offers fail if a round trip takes over 2 s, or if names have over 500 bytes.
 //
 // A node that still has members makes offers only if its repeats fall behind: see resend.
+//
+// Offers also fail if all other members have restarted or do not understand them, and if this node
+// does not look for them: HealInterval is negative, HealTimeout has passed, or it has called
+// Forget. The messages then wait until the node rejoins. After a minute, the others get Missed.
 
 // lostMembers has the members that were declared dead, and that the Memberlist still looks for.
 type lostMembers struct {

@@ -11,6 +11,9 @@ const (
 	// fewer than ownRoom of them are this node's. So the senders that fill the queues are slowed
 	// down, and no others. fullBacklog bounds the sum if very many members send: see refusesOwn.
 	// Forwarded messages have more room, because their senders get no error.
+	//
+	// From maxBacklog on, messages are not forwarded. That can cause Missed if over 16 members fill
+	// their queues in the same instant.
 	busyBacklog = 256 << 10
 	ownRoom     = 32 << 10
 	fullBacklog = maxBacklog / 2

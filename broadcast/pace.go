@@ -16,6 +16,9 @@ import "time"
 //
 // Without a recent ack, the quick pace could fill a slow link, and the pings of the membership
 // would wait behind the batches. A digest waits in the same queue.
+//
+// The slowest pace waits for no acks, so it can overrun a link below 230 KB a second, and cause
+// Missed.
 const (
 	window = 64 << 10
 

@@ -10,6 +10,9 @@ import (
 // A member that loses packets keeps accusing the others. A distant member needs a round trip for each refutation, so
 // its suspicions add up like those of a member that keeps pausing. False positives have two signs: they keep coming
 // from the same accuser, and each is refuted within about a round trip. Pauses often show one sign, but rarely both.
+//
+// Pauses of up to a ProbeInterval count as network delay, and those of up to two are noticed only
+// sometimes.
 
 const (
 	// longestStreak is how many suspicions in a row count although they have both signs.

@@ -16,6 +16,10 @@ import (
 // A node cannot rely on other members to join an address, because their sources may not name it.
 // So outside its turn, a node checks whether the address answers. Unlike a join, a check sends
 // no user state, and the seed has nothing to merge.
+//
+// Each member checks a missing seed in each round. Among 200 that is about 12 connections a second,
+// and a frozen seed finds them all waiting when it resumes. If the seed answers but refuses joins,
+// each member also tries a join that often.
 
 // toCheck returns up to atOnce of the missing addresses that are not among own, beginning with
 // those whose last check is oldest.

@@ -35,6 +35,9 @@ import (
 // A node that is not among its seeds, or whose join a seed refuses, stays unready until it has joined. So in Kubernetes the
 // seed must be a headless Service: a cluster IP leads only to ready pods. Without Follow only the first rule applies.
 //
+// A seed with another label closes connections without an answer, like a proxy without a backend.
+// The node then stays unready, unless it has also reached itself at that address.
+//
 // Ready fails again once the node has begun to leave or is shut down, while another node has its name, while the
 // others cannot reach its address, and while it knows that they hide it for packet loss.
 //

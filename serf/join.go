@@ -17,6 +17,11 @@ import (
 // addresses, errors and later attempts see [memberlist.Memberlist.Join].
 //
 // The last user events of the cluster arrive here as if they were new, unless ignoreOld is set.
+//
+// ignoreOld is best effort. It covers only the members that Join reaches, so old events can come
+// from a member that finds this node first, or from a cluster that a restarted seed rejoins later.
+// If a seed has sent events that have not spread yet, this node can also ignore the next few events
+// of other members.
 func (s *Serf) Join(existing []string, ignoreOld bool) (int, error) {
 	return s.JoinContext(context.Background(), existing, ignoreOld)
 }

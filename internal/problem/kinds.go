@@ -52,7 +52,7 @@ var (
 		"Open the port for UDP, in both directions, and check for heavy packet loss.")
 	TCPBlocked = define("tcp-blocked",
 		"Joins, member-list syncs and reliable messages fail. A node learns of a blocked inbound port from the next member that tries to connect, "+
-			"which takes one push/pull interval on average. `hashicorp/memberlist` and early releases of this library do not tell it.",
+			"which takes one push/pull interval on average. Members of `hashicorp/memberlist` do not tell it.",
 		"Open the port for TCP, in both directions.")
 	SyncFailed = define("sync-failed",
 		"Push/pulls with different members fail in a row, so the member list and the shared state can go stale. It shows after about two minutes.",

@@ -8,6 +8,14 @@ import (
 
 // What every node does on one event arrives at one member all at once. So each node draws a place among the nodes that
 // have the same reason to act, the crowd. The first few places act at once, and the others wait.
+//
+// The waits are random, so they give no hard limit. Some actions are also taken by every node. Each
+// one connects to a suspect that has crashed or has an identity, and an overloaded node to any
+// suspect. Each confirms a report of packet loss, which makes over 40 connections a second above
+// about 250 members. Each reads the list of a process that answers in the name of a dead member,
+// and joins an address that is new in its source of seeds or is in its serf snapshot. Among up to
+// 128 members, each sends up to six pings to a member of hashicorp/memberlist that leaves. During a
+// failover of module view, the busiest member gets about five packets a second for each member.
 
 // Stagger returns how long this node waits before it acts, where the result of one node serves all. The number of nodes
 // that have acted doubles with each step. So if the result spreads within a step, at most 2·few nodes act on average. And a node

@@ -10,6 +10,9 @@ import (
 
 // When two clusters become one, only the two nodes that meet exchange their user states. The other members would
 // wait for a regular push/pull, which takes a minute on a WAN. A layer that finds news in such a state calls ShareState.
+//
+// With package serf, members of the older cluster drop the events of the newer one as too old if
+// they have had more than EventBuffer events, or have joined with ignoreOld after any event.
 
 // maxShared is how many members ShareState dials. In a larger cluster, regular push/pulls reach the rest.
 const maxShared = 32

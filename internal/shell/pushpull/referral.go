@@ -27,6 +27,9 @@ func (e *Exchanger) referralMessage() (envelope.Message, bool) {
 
 // followReferral returns what the seed would have answered: the table of the member that the seed names, with the
 // seed's user state and cluster ids. It returns nil if that fails.
+//
+// User messages wait until the table has arrived, and those beyond HandoffQueueDepth are dropped.
+// After a failure this node joins the seed again, so the seed's delegates are called twice.
 func (e *Exchanger) followReferral(ctx context.Context, answer *Remote) *Remote {
 	referral, err := core.Referral{}, wire.ErrSync
 	answer.batches(false, func(states []wire.NodeState) bool {

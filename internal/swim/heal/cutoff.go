@@ -21,6 +21,10 @@ func (h *Search) SeedFailed(arg string, portClosed bool) {
 
 // SeedsCutOff reports whether each argument of Join leads to a lost member that may still run, and has no successor.
 // A seed that has never answered does not count, because it is no sign that a rollout has replaced the seeds.
+//
+// Any new member that restores the cluster's size counts as a successor. So the result misses a
+// split while the cluster grows, and is wrongly true if the successor joined more than newcomerTime
+// before the loss.
 func (h *Search) SeedsCutOff(now time.Time) (cutOff bool) {
 	for i := range h.seeds {
 		s := &h.seeds[i]

@@ -8,6 +8,9 @@ import (
 // A seed that is killed may be back before any member has missed it. It then answers pings, and knows none of the
 // members that send them. It cannot join them, because they may be another cluster whose member had its name and
 // address. So it only says in its acks that it does not know them, and those that have it as a seed try it again.
+//
+// A seed whose UDP is blocked sends no such acks, and finds its cluster only with the next
+// push/pull.
 
 // Forgotten tries the seeds where a member was, because that member does not know this node.
 func (h *Search) Forgotten(now time.Time, name string) {

@@ -27,6 +27,11 @@ import (
 // member no time to restart. But then the node must still be alone at the next attempt, because a
 // node of another cluster needs time to join its own.
 //
+// Without a label, a node of another cluster that has got such a name and address, and is still
+// alone, is therefore taken in. Its own Join then merges the two clusters. If it has joined its own
+// cluster first, they stay apart, but its acks keep the stopped member listed for up to 35 s after
+// the first push/pull with it.
+//
 // An attacker with the key who reaches both sides of a partition can answer in the names of the
 // lost members, at its own address. The sides may then stay apart until the program calls Join.
 func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, s *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {

@@ -14,6 +14,9 @@ type clock uint64
 // could take a clock to its end, where nothing is newer. If the limit depended on the Lamport clock, a
 // few messages could raise one node's clock until the others refuse its messages. The limit follows the
 // wall clock, so all nodes share it, and it rises faster than any cluster counts.
+//
+// After a forged time at the limit, event_gaps is meaningless, and a member whose wall clock is
+// behind refuses new events until it catches up.
 func highestTime(now time.Time) uint64 { return 1<<48 + uint64(max(0, now.UnixMicro())) }
 
 // witness moves k beyond t. It returns false if t is too high.

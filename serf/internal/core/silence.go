@@ -6,6 +6,9 @@ import "time"
 // when it resumes, processes that have started meanwhile would run it, and might return to an old
 // key. A query has no timestamp. So one that is read just after a silence counts as being as old as
 // the silence. This node still runs it.
+//
+// A silence is over 10 s without a packet (WAN: 25 s), so a network outage counts too. A node that
+// does not probe notices none.
 
 // drainIntervals is how many GossipIntervals a node gets to read what has waited in its socket.
 const drainIntervals = 5
