@@ -47,6 +47,7 @@ const (
 
 // alarm is a look at a member that may have crashed.
 type alarm struct {
+	acksOnly
 	look
 	incarnation uint32    // the member's when the alarm began; the accusation names it
 	broken      bool      // a wire to the member broke; false if testify raised the alarm
@@ -93,8 +94,8 @@ func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
 	}
 	a := &alarm{incarnation: m.Incarnation(), broken: broken, tried: now}
 	c.alarms.active = append(c.alarms.active, a)
-	c.startLook(now, &a.look, m, a, broken)
-	c.scheduleAlarm(now, a)
+	a.start(c, now, m, a, broken)
+	a.schedule(c, now)
 }
 
 // brokenWireCounts reports whether a broken wire to m still counts when an update brings this incarnation of m. The wire
@@ -132,9 +133,9 @@ func (c *Core) hurryMetaChange(now time.Time, m *member) {
 	}
 }
 
-// scheduleAlarm sets the time of the next ping. One is sent when a verdict becomes possible.
-func (c *Core) scheduleAlarm(now time.Time, a *alarm) {
-	next := a.tried.Add(min(max(a.tried.Sub(a.began), c.earlyStream(&a.look), time.Microsecond), 2*a.timeout))
+// schedule sets the time of the next ping. One is sent when a verdict becomes possible.
+func (a *alarm) schedule(c *Core, now time.Time) {
+	next := a.tried.Add(min(max(a.tried.Sub(a.began), a.earlyStream(c), time.Microsecond), 2*a.timeout))
 	due, _ := a.verdictDue(&c.p)
 	for _, at := range []time.Time{due, due.Add(a.timeout), a.began.Add(c.p.AlarmTime())} {
 		if at.After(a.tried) && at.Before(next) {
@@ -158,43 +159,35 @@ func (a *alarm) verdictDue(p *swim.Params) (due time.Time, ok bool) {
 	return swim.MaxTime(a.began.Add(max(a.timeout, p.RestartTolerance)), sp.witnessedAt.Add(a.timeout*3/4)), true
 }
 
-// alarmDue makes this node a witness or ends the alarm if the member has been silent for long enough. While
+// onTimer makes this node a witness or ends the alarm if the member has been silent for long enough. While
 // the alarm lasts, it pings the member again.
-func (c *Core) alarmDue(now time.Time, a *alarm) {
+func (a *alarm) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
 	silenceMisleads := a.paused || c.health.Starved() || c.alarms.wiresAreReset(now)
 	silenceCounts := a.refusals > 0 || !silenceMisleads
 	if silent >= max(c.p.AlarmTime(), 4*a.timeout) || c.health.WaitsToHear(now) {
-		if !silenceCounts || !c.declareCrashed(now, a) {
+		if !silenceCounts || !a.declareCrashed(c, now) {
 			c.endAlarm(a.member)
 		}
 		return
 	}
 	// The ping at the time of the verdict has had its timeout, and no stream was refused since.
-	if due, _ := a.verdictDue(&c.p); a.refusals > 0 && now.Sub(due) >= a.timeout && c.declareCrashed(now, a) {
+	if due, _ := a.verdictDue(&c.p); a.refusals > 0 && now.Sub(due) >= a.timeout && a.declareCrashed(c, now) {
 		return
 	}
 	grace := c.health.Grace(now.Sub(a.timer.At())) // if this process runs late, the ack is probably late too
 	if silenceCounts && silent >= a.timeout+grace {
-		c.testify(now, a)
+		a.testify(c, now)
 	}
 	a.tried = now
 	c.pingAccused(a.member, a.seq)
-	c.lookOverStream(now, &a.look, now.Add(2*a.timeout))
-	c.scheduleAlarm(now, a)
-}
-
-func (c *Core) alarmRefused(now time.Time, a *alarm) {
-	c.testify(now, a)
-	a.refusals++
-	if a.refusals > 1 {
-		c.declareCrashed(now, a)
-	}
+	a.pingOverStream(c, now, now.Add(2*a.timeout), a)
+	a.schedule(c, now)
 }
 
 // testify makes this node a witness, unless it is one. The member's wires have gone with it. So this node also
 // looks at its new neighbour, because all other neighbours of that member may have crashed together.
-func (c *Core) testify(now time.Time, a *alarm) {
+func (a *alarm) testify(c *Core, now time.Time) {
 	if a.witness {
 		return
 	}
@@ -250,7 +243,7 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	}
 	a := c.alarms.about(m)
 	if a != nil {
-		c.scheduleAlarm(now, a)
+		a.schedule(c, now)
 	}
 	// Without a broken wire of its own, this node may depend on another's verdict: see declareCrashed.
 	if (a == nil || !a.broken) && len(sp.witnesses) == 1 && sp.look == nil && sp.mayLook(&c.p) {
@@ -292,7 +285,7 @@ func (c *Core) tellVerdict(now time.Time, to *member) {
 }
 
 // declareCrashed declares the member dead if the alarm may, and reports whether it did.
-func (c *Core) declareCrashed(now time.Time, a *alarm) bool {
+func (a *alarm) declareCrashed(c *Core, now time.Time) bool {
 	if due, ok := a.verdictDue(&c.p); !ok || now.Before(due) || c.health.WaitsToHear(now) || c.tooManyCrashes(now, a.member) {
 		return false
 	}
@@ -349,13 +342,13 @@ func (c *Core) reportCrash(now time.Time, m *member) {
 // beginning of the alarm that does not count: the packet may be older than the crash.
 func (c *Core) signOfLife(now time.Time, m *member) {
 	if a := c.alarms.about(m); a != nil && now.Sub(a.began) > a.timeout/2 {
-		c.alarmAnswered(now, a)
+		a.onAck(c, now, nil)
 	}
 }
 
-// alarmAnswered ends an alarm because the member lives. The alarm does not count as false after a refusal,
+// onAck ends an alarm because the member lives. The alarm does not count as false after a refusal,
 // a pause, or if it was resumed, because then a new process has probably started.
-func (c *Core) alarmAnswered(now time.Time, a *alarm) {
+func (a *alarm) onAck(c *Core, now time.Time, _ *swim.Message) {
 	c.endAlarm(a.member)
 	if !a.broken {
 		return
@@ -380,7 +373,7 @@ func (all *alarms) wiresAreReset(now time.Time) bool {
 // endAlarm ends the alarm about m, if there is one. A suspicion that it has caused goes on.
 func (c *Core) endAlarm(m *member) {
 	if a := c.alarms.about(m); a != nil {
-		c.end(&a.ping)
+		c.end(&a.ping, a)
 		c.alarms.active = slices.DeleteFunc(c.alarms.active, func(other *alarm) bool { return other == a })
 	}
 }
@@ -394,10 +387,10 @@ func (c *Core) restartAlarms(now time.Time) {
 			c.endAlarm(a.member)
 			continue
 		}
-		c.end(&a.ping)
+		c.end(&a.ping, a)
 		a.refusals, a.paused, a.tried = 0, true, now
-		c.startLook(now, &a.look, a.member, a, a.broken)
-		c.scheduleAlarm(now, a)
+		a.start(c, now, a.member, a, a.broken)
+		a.schedule(c, now)
 	}
 }
 
@@ -406,3 +399,24 @@ func (c *Core) endAlarms() {
 		c.endAlarm(c.alarms.active[0].member)
 	}
 }
+
+// onDialed ends the alarm if the member has answered. A refusal is evidence of the crash.
+func (a *alarm) onDialed(c *Core, now time.Time, result dialResult) {
+	switch result {
+	case dialOK:
+		a.onAck(c, now, nil)
+		// The stream was answered and the packet was not, so a firewall may reject this node. The
+		// wire counts twice, because a member that looks around can be the second witness.
+		if a.broken && a.refusals == 0 {
+			c.countBrokenWire(now, a.member)
+		}
+	case dialRefused:
+		a.testify(c, now)
+		a.refusals++
+		if a.refusals > 1 {
+			a.declareCrashed(c, now)
+		}
+	}
+}
+
+func (a *alarm) count(*waits, uint32) {}

@@ -271,7 +271,7 @@ func TestSlowSuspectsStopNoPushPull(t *testing.T) {
 		s.handleAlive(now, liar)
 		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: liar.Node, From: []byte("x")})
 		m := s.table.Find(liar.Node)
-		s.postpone(now, detailsOf(m).suspicion.look)
+		detailsOf(m).suspicion.look.onAck(s, now, nil)
 		s.startAnew(now, m, now)
 	}
 	if len(s.dials) != maxSuspectPulls {
@@ -301,7 +301,7 @@ func TestMemberThatHasStayedIsAskedAboutItsLeaveMessage(t *testing.T) {
 	s.setUnheard(m, true)
 	now = now.Add(time.Minute)
 	s.hearLeave(now, m, 1, netip.AddrPort{})
-	s.departureDue(now, detailsOf(m).departure)
+	detailsOf(m).departure.onTimer(s, now)
 	if countSent(s, wire.TypeDead, "n1") == 0 {
 		t.Error("the member is not asked")
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/swim/watch"
 )
 
 // Check returns a Violation for each invariant that does not hold after a step. It is
@@ -106,7 +105,7 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 	if sp.check != nil {
 		k.deathChecks++
 	}
-	if !sp.timer.Scheduled() || sp.timer.Value != any(m) {
+	if !sp.timer.Scheduled() || sp.timer.Value != (suspicionTimer{m}) {
 		k.broken.Add("the suspicion of %q has no deadline of its own", m.Name())
 	}
 	if len(sp.confirmers) > sp.k+sp.extra {
@@ -114,7 +113,7 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 	}
 	if look := sp.look; look != nil {
 		k.looks++
-		if look.member != m || c.awaited[look.seq] != any(look) {
+		if look.member != m || c.awaited[look.seq] != look {
 			k.broken.Add("the last look at %q is lost", m.Name())
 		}
 	} else if detailsOf(m).departure == nil && !k.endsInTime(sp) {
@@ -153,7 +152,7 @@ func (k *checker) probes() {
 			continue
 		}
 		ownsNumber := seq == p.seq || seq == p.again
-		if !ownsNumber || c.awaited[p.seq] != any(p) {
+		if !ownsNumber || c.awaited[p.seq] != p {
 			k.broken.Add("a probe of %q has lost its number", p.member.Name())
 		}
 		if seq != p.seq {
@@ -183,7 +182,7 @@ func (k *checker) wires() {
 	}
 	for _, a := range c.alarms.active {
 		m := a.member
-		if m.Gone() || m.Incarnation() != a.incarnation || detailsOf(m).departure != nil || c.awaited[a.seq] != any(a) {
+		if m.Gone() || m.Incarnation() != a.incarnation || detailsOf(m).departure != nil || c.awaited[a.seq] != a {
 			k.broken.Add("the alarm about %q has outlived its reason", m.Name())
 		}
 	}
@@ -266,30 +265,8 @@ type waits struct {
 }
 
 func (a awaited) waits() (w waits) {
-	for seq, what := range a {
-		switch what := what.(type) {
-		case *probe:
-			if seq == what.seq { // and not its second ping
-				w.probes++
-			}
-		case *lastLook:
-			w.looks++
-			if what.timer.Scheduled() {
-				w.lateLooks++
-			}
-		case *departure:
-			w.departures++
-		case *relay:
-			w.relays++
-		case *userPing:
-			w.pings++
-		case *watch.Heartbeat:
-			w.heartbeats++
-		case *greeting:
-			w.greetings++
-		case *lostPing:
-			w.reunions++
-		}
+	for seq, h := range a {
+		h.count(&w, seq)
 	}
 	return w
 }

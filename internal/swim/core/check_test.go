@@ -63,7 +63,7 @@ func TestCheckNotices(t *testing.T) {
 			editDetails(b, func(r details) details { r.probe = nil; return r })
 		}, "has lost its member"},
 		{"deadline without reason", func(s *Core, now time.Time, _ *member) {
-			s.timers.Set(protocolStart, &deadline.Item[any]{}, now.Add(time.Hour))
+			s.timers.Set(protocolStart, &deadline.Item[timerHandler]{}, now.Add(time.Hour))
 		}, "deadlines for"},
 		{"hidden for ever", func(s *Core, _ time.Time, b *member) {
 			editDetails(b, func(r details) details { r.hidden = true; return r })

@@ -61,7 +61,7 @@ func TestThreeAcksInARowShowThatTheNodeIsUnlisted(t *testing.T) {
 		p := untilProbe(s, now)
 		from := p.member.Endpoint()
 		now, ack.SeqNo = p.sent.Add(time.Millisecond), p.seq
-		s.probeAcked(now, now, p, &from, &ack)
+		p.onAck(s, now, &swim.Message{Received: now, From: from, Ack: ack})
 		if got := s.Condition(now).Unlisted; got != (i == 4) {
 			t.Errorf("after ack %d: Unlisted is %v", i, got)
 		}
@@ -140,7 +140,7 @@ func TestThreeAnswersOverTCPShowThatUDPIsBlocked(t *testing.T) {
 		now = p.sent
 		if i < 3 {
 			p.streamAnswered = true
-			s.endUnacked(now, p)
+			p.endUnacked(s, now)
 		} else {
 			now = ackAfter(s, p, time.Millisecond)
 		}
@@ -179,7 +179,7 @@ func TestMoveIsTheCauseOfItsLeaveEvent(t *testing.T) {
 
 func TestSecondPingOfAProbeUsesTheOldEncryption(t *testing.T) {
 	v := gossipingViewer(2)
-	v.pingTarget(v.now, &probe{member: v.table.Named("m1")}, 7)
+	(&probe{member: v.table.Named("m1")}).pingTarget(v.Core, v.now, 7)
 	if d := v.effects().Datagrams[0]; d.Seq != 7 || d.Sealing != swim.SealFallback {
 		t.Errorf("%+v", d)
 	}

@@ -79,9 +79,9 @@ type Core struct {
 	gate       admit.Gate
 	health     health.Health
 	heal       heal.Search
-	damping    damping.Penalties
+	damping    damping.Penalties[timerHandler]
 	loss       loss.Detector
-	heartbeats watch.Heartbeats
+	heartbeats watch.Heartbeats[timerHandler]
 
 	// The other members.
 	explained   []*member    // those with evidence, in the order of their first piece
@@ -125,8 +125,8 @@ type Core struct {
 	merge        merge
 	suspectPulls int // push/pulls with suspects in progress: see suspectSync
 
-	timers deadline.Queue[any]
-	rounds [roundKinds]deadline.Item[any] // the timer of each round
+	timers deadline.Queue[timerHandler]
+	rounds [roundKinds]deadline.Item[timerHandler] // the timer of each round
 
 	lastTicket swim.Ticket
 	fx         *swim.Effects // where the inputs put their effects
@@ -146,7 +146,7 @@ func New(p swim.Params, rng *rand.Rand) *Core {
 		newcomer: newLocal(details{unheard: true, shared: true}),
 	}
 	c.health = health.New(&c.p, &c.table.Summary)
-	c.damping = damping.New(&c.p, &c.table)
+	c.damping = damping.New[timerHandler](&c.p, &c.table)
 	c.loss = loss.New(&c.p, &c.table, rng, c.isListedPartner)
 	c.gate = admit.New(&c.p, &c.table)
 	c.reconcile = reconcile.New(&c.p, &c.table, rng)
@@ -211,44 +211,18 @@ func (c *Core) Expire(now time.Time) {
 	c.AnnounceWrittenMeta(now)
 	c.endLoadIfOver(now)
 	for it := c.timers.Pop(now); it != nil; it = c.timers.Pop(now) {
-		switch what := it.Value.(type) {
-		case round:
-			c.runRound(now, it.At(), what)
-		case *probe:
-			c.continueProbe(now, what)
-		case *relay:
-			c.relayLate(now, what)
-		case *userPing:
-			c.endPing(what, swim.Completion{})
-		case *watch.Heartbeat:
-			c.runHeartbeat(now, what)
-		case *greeting:
-			c.end(&what.ping)
-		case *deathCheck:
-			what.expired(c, now)
-		case *lastLook:
-			c.lookLate(now, what)
-		case *alarm:
-			c.alarmDue(now, what)
-		case *departure:
-			c.departureDue(now, what)
-		case *former:
-			c.formerDue(now, what)
-		case *claim:
-			c.claimDue(now, what)
-		case *inquiry:
-			c.inquiryDue(now, what)
-		case *member:
-			c.suspicionExpired(now, what)
-		case *damping.Flap:
-			c.holdEnded(now, what)
-		}
+		it.Value.onTimer(c, now)
 	}
 	c.wakeForUser(now)
 }
 
-// round is a task that the core does again and again. It is the Value of the task's timer. For the Values of other
-// timers see Expire.
+// timerHandler is the Value of a timer.
+type timerHandler interface {
+	// onTimer runs when the timer is due. The timer is no longer scheduled, and may be set again.
+	onTimer(c *Core, now time.Time)
+}
+
+// round is a task that the core does again and again.
 type round uint8
 
 const (
@@ -265,10 +239,10 @@ const (
 	roundKinds
 )
 
-func (c *Core) runRound(now, due time.Time, r round) {
+func (r round) onTimer(c *Core, now time.Time) {
 	switch r {
 	case roundProbe:
-		c.probeRound(now, due)
+		c.probeRound(now, c.rounds[r].At())
 	case roundGossip:
 		c.gossipRound(now)
 	case roundLoad:

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // This file sends the pings and opens the streams that package heal asks for.
@@ -33,6 +32,7 @@ func (c *Core) ClusterIDs() swim.ClusterIDs { return c.reconcile.ClusterIDs() }
 
 // lostPing is a ping to a lost member.
 type lostPing struct {
+	acksOnly
 	name string
 	sent time.Time
 }
@@ -88,10 +88,9 @@ func (c *Core) pingLost(now time.Time) {
 }
 
 func (c *Core) sendLostPing(now time.Time, n *swim.Node) {
-	if _, waiting := c.awaited[c.pings.lostSeq].(*lostPing); waiting {
-		delete(c.awaited, c.pings.lostSeq) // the last ping got no answer
-	}
-	c.pings.lostSeq = c.awaitAck(&lostPing{n.Name, now})
+	c.awaited.forget(c.pings.lostSeq, c.pings.lost) // in case the last ping got no answer
+	c.pings.lost = &lostPing{name: n.Name, sent: now}
+	c.pings.lostSeq = c.awaitAck(c.pings.lost)
 	c.sendPing(n, c.pings.lostSeq)
 }
 
@@ -164,18 +163,6 @@ func (c *Core) sayFound(now, began time.Time, through swim.Endpoint) {
 // Alone reports whether no other member is alive or suspect.
 func (c *Core) Alone() bool { return c.table.Alone(c.self) }
 
-// noteForgotten tries the seeds where a member was, if that member says in the ack of a probe that it does not
-// know this node. It must be called before handleAck ends the probe.
-func (c *Core) noteForgotten(now time.Time, a *wire.Ack) {
-	if !a.Unknown {
-		return
-	}
-	if p, ok := c.awaited[a.SeqNo].(*probe); ok {
-		c.heal.Forgotten(now, p.member.Name())
-		c.setHealTimer(now)
-	}
-}
-
 // renewTable follows a failed probe: the table that a seed has sent may have been out of date.
 func (c *Core) renewTable(now time.Time) {
 	for !c.health.Overloaded() && c.heal.RenewTable(now, c.health.Failures()) {
@@ -207,3 +194,11 @@ type Search interface {
 
 // Search returns the search for lost members and seeds. It is guarded like the core.
 func (c *Core) Search() Search { return &c.heal }
+
+func (p *lostPing) onAck(c *Core, now time.Time, in *swim.Message) {
+	delete(c.awaited, in.Ack.SeqNo)
+	c.heal.Answered(now, p.sent, p.name)
+	c.healRound(now)
+}
+
+func (p *lostPing) count(w *waits, _ uint32) { w.reunions++ }

@@ -141,7 +141,7 @@ func (c *Core) catchUp(now time.Time) {
 		if sp == nil || sp.look == nil || sp.look.timeout <= max(c.p.ProbeInterval, c.p.ProbeTimeout) {
 			continue
 		}
-		c.endLastLook(sp.look)
+		sp.look.end(c)
 		if sp.declaredDead {
 			c.startLastLook(now, m)
 		} else {
@@ -161,8 +161,8 @@ func (c *Core) giveBack(now time.Time, lost time.Duration) {
 			c.note(now, m, swim.Evidence{Kind: swim.EvidencePaused, D: lost})
 		}
 		if p := r.probe; p != nil && !c.health.PausesInVain() {
-			c.giveUp(p)
-			c.endProbe(now, p, 0)
+			p.giveUp(c)
+			p.end(c, now, 0)
 			if !m.Gone() {
 				c.startProbe(now, m)
 			}

@@ -16,7 +16,7 @@ func TestASuspicionIsPutOffWithinBounds(t *testing.T) {
 	for i := 1; i <= 2*maxPutOff*int(sp.min/deafFor); i++ {
 		now := sp.deadline()
 		makeDeaf(s, now, deafFor)
-		s.suspicionExpired(now, accused)
+		suspicionTimer{accused}.onTimer(s, now)
 		if !sp.timer.At().After(now) {
 			t.Fatalf("a deaf node ends a suspicion at %v, due at %v", sp.timer.At(), now)
 		}

@@ -141,7 +141,7 @@ func TestLeaveIsBelievedInAProcessThatKeepsPausing(t *testing.T) {
 func TestRefusedLookEndsInAProcessThatKeepsPausing(t *testing.T) {
 	b := newLoadBench(t, 20, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
 	sp := declareDead(b.Core, b.now)
-	b.pass(b.streamAfter(sp.look))
+	b.pass(sp.look.streamAfter(b.Core))
 	b.Refused(b.now, sp.look.stream)
 	if took := runLate(b.Core, b.now, b.table.Named("m0").Gone); took < 2*time.Second || took > 4*time.Second {
 		t.Errorf("the member is dead after %v, want after one pause has put that off", took)
@@ -153,16 +153,16 @@ func TestAlarmBeginsAnewAfterAPause(t *testing.T) {
 	m := b.table.Named("m1")
 	b.raiseAlarm(b.now, m, true)
 	a := b.alarms.about(m)
-	b.alarmRefused(b.now, a)
+	a.onDialed(b.Core, b.now, dialRefused)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
 	b.now = b.now.Add(10 * time.Second)
 	b.Expire(b.now)
 	b.pass(a.timeout)
-	b.alarmRefused(b.now, a)
+	a.onDialed(b.Core, b.now, dialRefused)
 	if m.Gone() || b.alarms.about(m) != a {
 		t.Fatalf("after the pause and one refusal the member is %v; the alarm goes on: %v", m.State(), b.alarms.about(m) == a)
 	}
-	b.alarmRefused(b.now, a)
+	a.onDialed(b.Core, b.now, dialRefused)
 	if !m.Gone() {
 		t.Errorf("after two refusals the member is %v", m.State())
 	}
@@ -183,7 +183,7 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 		b.raiseAlarm(b.now, b.table.Named("m2"), false)
 		a := b.alarms.about(b.table.Named("m2"))
 		b.timers.Set(b.now, &a.timer, a.began.Add(a.timeout))
-		b.alarmDue(a.timer.At().Add(late), a)
+		a.onTimer(b.Core, a.timer.At().Add(late))
 		if a.witness != onTime {
 			t.Errorf("%v late: accuses a silent neighbour: %v", late, a.witness)
 		}
@@ -203,7 +203,7 @@ func TestSilenceProvesNoCrashAfterAPause(t *testing.T) {
 	b := newLoadBench(t, 8, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
 	m := b.table.Named("m1")
 	b.raiseAlarm(b.now, m, true)
-	b.testify(b.now, b.alarms.about(m))
+	b.alarms.about(m).testify(b.Core, b.now)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
 	b.raiseAlarm(b.now, b.table.Named("m2"), true)
 	for range 2 {
@@ -260,7 +260,7 @@ func TestVerdictHurriesTheStreamOfALookInProgress(t *testing.T) {
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
 	b.startLastLook(b.now, b.table.Named("m0"))
 	l := declareDead(b.Core, b.now).look
-	if wait := l.timer.At().Sub(b.now); wait != b.earlyStream(&l.look) || wait >= l.timeout/2 {
+	if wait := l.timer.At().Sub(b.now); wait != l.earlyStream(b.Core) || wait >= l.timeout/2 {
 		t.Errorf("the stream begins after %v of %v", wait, l.timeout)
 	}
 }

@@ -83,7 +83,7 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 	}
 	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
 	if m == c.self && swim.AddrPort(a.Addr, a.Port) != m.Addr() {
-		return true, false // ownNameClaimed needs the certificate
+		return true, false // rival.handleClaim needs the certificate
 	}
 	return true, have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation() && got.started <= have.started
 }

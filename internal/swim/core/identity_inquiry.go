@@ -22,6 +22,7 @@ import (
 // inquiry is the question to one member. It lasts one ProbeTimeout beyond its last ping, so a member gets one such
 // ping in that time at most, and one more after an answer without its key.
 type inquiry struct {
+	acksOnly
 	ping
 	member   *member
 	pings    int         // how many are still to be sent, unless an ack comes
@@ -55,15 +56,15 @@ func (c *Core) inquire(now time.Time, m *member) *inquiry {
 	}
 	q = &inquiry{member: m, pings: inquiryPings}
 	q.timer.Value, c.inquiries[m] = q, q
-	c.inquiryDue(now, q)
+	q.onTimer(c, now)
 	return q
 }
 
-// inquiryDue sends the next ping, or ends the inquiry.
-func (c *Core) inquiryDue(now time.Time, q *inquiry) {
+// onTimer sends the next ping, or ends the inquiry.
+func (q *inquiry) onTimer(c *Core, now time.Time) {
 	m := q.member
 	if q.pings == 0 || c.table.Named(m.Name()) != m {
-		c.end(&q.ping)
+		c.end(&q.ping, q)
 		delete(c.inquiries, m)
 		return
 	}
@@ -75,7 +76,7 @@ func (c *Core) inquiryDue(now time.Time, q *inquiry) {
 	if (m.State() != swim.Suspect || !exists) && !c.mayAsk(now, m) {
 		return
 	}
-	if c.awaited[q.seq] != any(q) {
+	if c.awaited[q.seq] != q {
 		c.begin(&q.ping, q)
 	} else {
 		q.missed++
@@ -99,8 +100,8 @@ func (c *Core) TakeAnswer(seq uint32) bool {
 	return ok
 }
 
-// inquiryAnswered handles the ack. The shell has decoded Ack.Alive into in.Alive.
-func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *swim.Message) {
+// onAck handles the ack. The shell has decoded Ack.Alive into in.Alive.
+func (q *inquiry) onAck(c *Core, now time.Time, in *swim.Message) {
 	m, a, hearsay := q.member, &in.Alive, q.hearsay
 	c.awaited.forget(q.seq, q)
 	doubted, have := q.doubted, c.credentialOf(foreignVersions(m))
@@ -109,7 +110,7 @@ func (c *Core) inquiryAnswered(now time.Time, q *inquiry, in *swim.Message) {
 	case c.table.Named(m.Name()) != m || in.Ack.Left:
 	case !doubted && have.key != nil && (len(in.Ack.Alive) == 0 || !have.sameKey(c.credentialOf(a.Vsn))):
 		q.pings, q.hearsay, q.doubted = inquiryPings, hearsay, true
-		c.inquiryDue(now, q)
+		q.onTimer(c, now)
 	case len(in.Ack.Alive) > 0:
 		if string(a.Node) == m.Name() && swim.AddrPort(a.Addr, a.Port) == m.Addr() && c.plausible(now, m, a) {
 			c.ownRecordShown(now, m, a)
@@ -158,3 +159,5 @@ func (c *Core) answerInquiry(from *swim.Endpoint, ping *wire.Ping) {
 		c.sendTo(m, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving, Alive: c.appendSelf(nil)[1:]}.Append(c.fx.Buf))
 	}
 }
+
+func (q *inquiry) count(*waits, uint32) {}

@@ -89,7 +89,7 @@ func TestInquiryChecksOneAnswerAPingAndEndsWithTheOldEncryption(t *testing.T) {
 		if first, second := v.TakeAnswer(q.seq), v.TakeAnswer(q.seq); !first || second {
 			t.Errorf("ping %d: answers taken: %v, %v", i, first, second)
 		}
-		v.inquiryDue(v.now, q)
+		q.onTimer(v.Core, v.now)
 	}
 }
 

@@ -49,6 +49,7 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 
 // ownLeave is the wait for the members that were told directly that this node leaves.
 type ownLeave struct {
+	acksOnly
 	wait       swim.Ticket
 	sent       time.Time
 	unanswered int  // pings
@@ -83,28 +84,30 @@ func (c *Core) sendLeave(now time.Time, wait swim.Ticket) {
 	}
 	c.ownLeave = &ownLeave{wait: wait, sent: now, unanswered: len(told)}
 	for _, m := range told {
-		c.tellLeave(m)
+		c.ownLeave.tellLeave(c, m)
 	}
-	c.tellRest(told)
+	c.ownLeave.tellRest(c, told)
 	c.own.announced = now
 	c.planRepeat(now)
 }
 
-func (c *Core) tellLeave(m *member) {
+func (f *ownLeave) tellLeave(c *Core, m *member) {
 	alive, dead := c.appendSelf(nil), c.appendLeave(nil)
-	c.sendPing(&m.Record().Node, c.awaitAck(c.ownLeave))
+	c.sendPing(&m.Record().Node, c.awaitAck(f))
 	if len(alive)+len(dead)+2*wire.CompoundPartLen <= c.room() {
 		c.fx.Attach(append(c.fx.Buf, alive...))
 	}
 	c.fx.Attach(append(c.fx.Buf, dead...))
 }
 
-// answered handles the answer of a member that sendLeave has told.
-func (f *ownLeave) answered(fx *swim.Effects) {
+// onAck handles the answer of a member that sendLeave has told.
+func (f *ownLeave) onAck(c *Core, _ time.Time, in *swim.Message) {
+	delete(c.awaited, in.Ack.SeqNo)
+	c.rtt.Observe(in.Received.Sub(f.sent)) // for DeliveryTime, in a node that has not probed yet
 	f.heard = true
 	f.unanswered--
 	if f.unanswered == 0 {
-		fx.Completed = append(fx.Completed, swim.Completion{Ticket: f.wait, OK: true})
+		c.fx.Completed = append(c.fx.Completed, swim.Completion{Ticket: f.wait, OK: true})
 	}
 }
 
@@ -153,6 +156,7 @@ func (c *Core) UntilLastRepeat(now time.Time) time.Duration {
 
 // departure is another member's leave message that this node does not believe yet.
 type departure struct {
+	acksOnly
 	ping
 	member  *member
 	expires time.Time
@@ -173,14 +177,14 @@ const departureMost = time.Second
 
 // hearLeave handles the leave message of m, which is alive or suspect here.
 func (c *Core) hearLeave(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
-	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor departureDue would tell m
+	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor departure.onTimer would tell m
 	if mustAsk && !c.mayAsk(now, m) {
 		return
 	}
 	c.endDeparture(m)
 	// A second node that claims the name may be the one that leaves.
 	if cl := c.claims.of(m); cl != nil && cl.alive.Incarnation <= incarnation {
-		c.forgetClaim(cl)
+		cl.forget(c)
 	}
 	c.endAlarm(m)
 	c.table.SetIncarnation(m, incarnation)
@@ -196,26 +200,27 @@ func (c *Core) hearLeave(now time.Time, m *member, incarnation uint32, sender ne
 	editDetails(m, func(r details) details { r.departure = f; return r })
 	drawnToAsk := !mustAsk && c.rng.IntN(c.table.Live()) < departureAskers
 	if mustAsk || (drawnToAsk && c.mayAsk(now, m)) {
-		c.askLeaver(f)
+		f.ask(c)
 	} else {
 		f.expires = f.expires.Add(c.p.GossipInterval)
 	}
 	c.timers.Set(now, &f.timer, f.expires.Add(-half))
-	c.startExitCheck(now, f)
+	f.startExitCheck(c, now)
 }
 
-// askLeaver sends the member its leave message with a ping, so that the ack can carry the
+// ask sends the member its leave message with a ping, so that the ack can carry the
 // refutation.
-func (c *Core) askLeaver(f *departure) {
+func (f *departure) ask(c *Core) {
 	m := f.member
 	c.begin(&f.ping, f)
 	c.sendWithPing(m, appendDead(c.fx.Buf, m, m.Name()), f.seq)
 }
 
-// leaverAnswered handles the ack of a member that is said to leave. left is what the ack says.
-func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
-	detailsOf(m).departure.exit.answered = true
-	if left {
+// onAck believes the leave message if the ack confirms it.
+func (f *departure) onAck(c *Core, now time.Time, in *swim.Message) {
+	m := f.member
+	f.exit.answered = true
+	if in.Ack.Left {
 		c.believeLeave(now, m)
 		c.heal.Found(m.Name())
 		c.introduceNewcomers(now, m)
@@ -223,24 +228,24 @@ func (c *Core) leaverAnswered(now time.Time, m *member, left bool) {
 		c.endDeparture(m)
 		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
 		if sp := detailsOf(m).suspicion; sp != nil && sp.look == nil {
-			c.awaitEnd(now, m) // the suspicion may have waited for the departure: see suspicionExpired
+			c.awaitEnd(now, m) // the suspicion may have waited for the departure: see suspicionTimer.onTimer
 		}
 	} else {
-		c.hurryLeave(now, detailsOf(m).departure)
+		f.hurryGossip(c, now)
 	}
 }
 
-// departureDue asks the member for the last time, or believes its leave message.
-func (c *Core) departureDue(now time.Time, f *departure) {
-	c.hurryLeave(now, f)
+// onTimer asks the member for the last time, or believes its leave message.
+func (f *departure) onTimer(c *Core, now time.Time) {
+	f.hurryGossip(c, now)
 	if now.Before(f.exit.until) {
-		c.checkExit(now, f)
+		f.checkExit(c, now)
 		return
 	}
 	if now.Before(f.expires) {
 		c.timers.Set(now, &f.timer, f.expires)
 		if f.seq != 0 || c.heard(now, f.member) || c.mayAskUnheard(now, f.member) {
-			c.askLeaver(f)
+			f.ask(c)
 		}
 		return
 	}
@@ -271,7 +276,7 @@ func (c *Core) endDeparture(m *member) bool {
 	if f == nil {
 		return false
 	}
-	c.end(&f.ping)
+	c.end(&f.ping, f)
 	editDetails(m, func(r details) details { r.departure = nil; return r })
 	return true
 }
@@ -305,3 +310,13 @@ func (c *Core) applyEarlyLeave(now time.Time, m *member) {
 		}
 	}
 }
+
+func (f *departure) onDialed(_ *Core, _ time.Time, result dialResult) {
+	if result == dialRefused {
+		f.exit.refused = true
+	}
+}
+
+func (f *departure) count(w *waits, _ uint32) { w.departures++ }
+
+func (f *ownLeave) count(*waits, uint32) {}

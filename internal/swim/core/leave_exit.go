@@ -27,7 +27,7 @@ func mayRunOriginal(m *member) bool { return m.Record().Flags == 0 }
 
 // startExitCheck begins the check, if it suits the member. The timer of f must be set.
 // All members ask at the same moment, so the cluster must be small: see leaveDirect.
-func (c *Core) startExitCheck(now time.Time, f *departure) {
+func (f *departure) startExitCheck(c *Core, now time.Time) {
 	m := f.member
 	if !mayRunOriginal(m) || f.listed || c.table.Live() > leaveDirect || !c.heard(now, m) {
 		return
@@ -38,14 +38,14 @@ func (c *Core) startExitCheck(now time.Time, f *departure) {
 		return
 	}
 	if f.seq == 0 {
-		c.askLeaver(f)
+		f.ask(c)
 	}
 	f.exit = exitCheck{began: now, until: f.timer.At()}
 	c.timers.Set(now, &f.timer, first)
 }
 
 // checkExit believes the leave message, or asks again. All pings have one number, so that a late ack counts.
-func (c *Core) checkExit(now time.Time, f *departure) {
+func (f *departure) checkExit(c *Core, now time.Time) {
 	m, e := f.member, &f.exit
 	switch {
 	case e.answered && f.stream != 0: // the member is slow, so its silence proves nothing

@@ -25,18 +25,18 @@ import (
 const leaveDirect = 128
 
 // tellRest sends the leave message to the members that sendLeave has not told.
-func (c *Core) tellRest(told []*member) {
+func (f *ownLeave) tellRest(c *Core, told []*member) {
 	if c.table.Live() <= leaveDirect {
-		c.ownLeave.listers = slices.DeleteFunc(slices.Clone(c.table.All()), (*member).Gone)
-		c.tellListers(told)
+		f.listers = slices.DeleteFunc(slices.Clone(c.table.All()), (*member).Gone)
+		f.tellListers(c, told)
 	}
 }
 
 // RepeatLeave tells the members that have not asked yet once more, because a packet may have been lost.
-func (c *Core) RepeatLeave(time.Time) { c.tellListers(nil) }
+func (c *Core) RepeatLeave(time.Time) { c.ownLeave.tellListers(c, nil) }
 
-func (c *Core) tellListers(except []*member) {
-	for _, m := range c.ownLeave.listers {
+func (f *ownLeave) tellListers(c *Core, except []*member) {
+	for _, m := range f.listers {
 		if !slices.Contains(except, m) {
 			c.tellLister(m)
 		}
@@ -85,8 +85,8 @@ func (c *Core) introduceNewcomers(now time.Time, leaver *member) {
 }
 
 // tellNewcomer sends the leave message to a member that this node has learned of after tellRest.
-func (c *Core) tellNewcomer(m *member) {
-	if f := c.ownLeave; f.listers != nil && len(f.listers) < leaveDirect {
+func (f *ownLeave) tellNewcomer(c *Core, m *member) {
+	if f.listers != nil && len(f.listers) < leaveDirect {
 		f.listers = append(f.listers, m)
 		c.tellLister(m)
 	}
@@ -100,7 +100,7 @@ func (c *Core) appendLeave(dst []byte) []byte {
 func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 	if m := c.table.Find(d.Node); m != nil && m.Addr() == from.Addr {
 		if f := detailsOf(m).departure; f != nil && f.seq == 0 && c.mayAsk(now, m) {
-			c.askLeaver(f)
+			f.ask(c)
 		}
 	}
 }
@@ -117,8 +117,8 @@ func (c *Core) passLeaveOn(now time.Time, m *member, sender netip.AddrPort) (wai
 	return true
 }
 
-// hurryLeave ends that wait, because the member has not confirmed its leave message, and so may have told only a few.
-func (c *Core) hurryLeave(now time.Time, f *departure) {
+// hurryGossip ends that wait, because the member has not confirmed its leave message, and so may have told only a few.
+func (f *departure) hurryGossip(c *Core, now time.Time) {
 	if f.gossipWaits && mayRunOriginal(f.member) {
 		f.gossipWaits = false
 		c.queueDead(now, f.member, f.member.Name())

@@ -91,7 +91,7 @@ func TestLeaverTellsEachMemberOnlyInASmallCluster(t *testing.T) {
 	for others, want := range map[int]int{leaveDirect: leaveDirect, leaveDirect + 1: leaveTold} {
 		v := gossipingViewer(1 + others)
 		v.Leave(v.now)
-		v.tellNewcomer(v.table.Named("m1"))
+		v.ownLeave.tellNewcomer(v.Core, v.table.Named("m1"))
 		if got := len(v.effects().Datagrams); got != want {
 			t.Errorf("%d of %d members are told, want %d", got, others, want)
 		}
@@ -134,7 +134,7 @@ func TestDirectLeaveMessageIsCheckedAtOnceAndGossipedLater(t *testing.T) {
 func TestUnconfirmedLeaveMessageOfTheOriginalIsGossipedOnceMore(t *testing.T) {
 	for name, input := range map[string]func(*viewer, *departure){
 		"a plain ack": func(v *viewer, f *departure) { v.ack(wire.Ack{SeqNo: f.seq}) },
-		"no ack":      func(v *viewer, f *departure) { v.departureDue(v.now, f) },
+		"no ack":      func(v *viewer, f *departure) { f.onTimer(v.Core, v.now) },
 	} {
 		for flags, want := range map[uint8]int{0: 1, swim.FlagWires: 0} {
 			v, queued := gossipingViewer(4), 0

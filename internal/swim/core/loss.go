@@ -128,3 +128,14 @@ func (c *Core) showRecovered(now time.Time, m *member) {
 		c.show(m)
 	}
 }
+
+func (s lossStream) onDialed(c *Core, now time.Time, result dialResult) {
+	seq := uint32(s)
+	c.loss.Dialed(now, seq, result == dialOK)
+	switch result {
+	case dialRefused:
+		c.loss.Refused(seq)
+	case dialSkipped:
+		c.loss.NotDialed(now, seq)
+	}
+}

@@ -97,7 +97,7 @@ func TestLossyMemberLeavesAndReturnsForUsers(t *testing.T) {
 		t.Fatalf("told %q, notices %+v", told, fx.Notices)
 	}
 	for _, name := range []string{"m1", "m2", "unknown"} {
-		v.holdEnded(v.now, &damping.Flap{Name: name})
+		holdTimer{&damping.Flap[timerHandler]{Name: name}}.onTimer(v.Core, v.now)
 	}
 	if got := v.effects().Notices; len(got) > 0 || v.isListedPartner(v.now, v.table.Named("m1")) {
 		t.Errorf("the hidden member is shown or may help: %+v", got)

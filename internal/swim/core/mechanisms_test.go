@@ -201,7 +201,7 @@ func TestFewLookForThemselves(t *testing.T) {
 			}
 			s.handleAlive(now, testkit.Alive(m.Name(), uint32(i+2), m.Record().Addr[3]))
 			if p := detailsOf(m).probe; p != nil {
-				s.endProbe(now, p, 0)
+				p.end(s, now, 0)
 			}
 		}
 		s.fx.Reset()

@@ -6,7 +6,6 @@ import (
 	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/swim"
-	"github.com/swimguard/memberlist/internal/swim/watch"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -23,7 +22,6 @@ func (c *Core) Handle(now time.Time, m *swim.Message) {
 	case wire.TypeIndirectPing:
 		c.handleIndirectPing(now, &m.From, &m.IndirectPing)
 	case wire.TypeAck:
-		c.noteForgotten(now, &m.Ack)
 		c.handleAck(now, m)
 	case wire.TypeNack:
 		c.handleNack(now, m.From, &m.Nack)
@@ -50,27 +48,39 @@ func (c *Core) Handle(now time.Time, m *swim.Message) {
 type pings struct {
 	newSeq   func() uint32 // returns a random sequence number
 	seq      uint32        // of the last ping
-	lostSeq  uint32        // of the last ping to a lost member
+	lost     *lostPing     // the last ping to a lost member, or nil
+	lostSeq  uint32        // of that ping
 	relaying int           // in flight for other members
 	pinging  int           // in flight for calls of Memberlist.Ping
 }
 
-// awaitAck returns a sequence number for a ping and remembers what the ping is for:
-//
-//	*probe     a probe, which may send several pings
-//	*lastLook  the last ping before a member is declared dead
-//	*deathCheck pings to a member that is gone from the list of another node
-//	*alarm     pings to a member that may have crashed
-//	*departure a ping to a member that is said to leave
-//	*inquiry   a ping that asks a member for its signed record
-//	*former    a ping to the former owner of a name
-//	*rival     a ping to another node with this node's name
-//	*relay     a ping on behalf of another member
-//	*userPing  a ping that the program waits for
-//	*watch.Heartbeat a ping to a watched member
-//	*lostPing  a ping to a lost member
-//	*greeting  a ping to a newcomer before it gets gossip
-//	*ownLeave  a ping which says that this node leaves
+// ackHandler is a kind of ping. It gets the events for the sequence numbers that it awaits.
+type ackHandler interface {
+	// onAck handles an ack. The kinds that embed look do not read in, and also take other signs of
+	// life here, with nil.
+	onAck(c *Core, now time.Time, in *swim.Message)
+	// onNack handles a peer's message that its indirect ping has got no ack.
+	onNack(c *Core, now time.Time, from swim.Endpoint)
+	// onSendFailed handles a ping that never left this host.
+	onSendFailed(c *Core, now time.Time, seq uint32)
+	// count adds the ping to w if an invariant of Check depends on the pings of this kind.
+	count(w *waits, seq uint32)
+}
+
+// acksOnly is embedded by the kinds of ping that ask for no nack, and that treat a ping which was
+// not sent like one which was lost.
+type acksOnly struct{}
+
+func (acksOnly) onNack(*Core, time.Time, swim.Endpoint) {}
+func (acksOnly) onSendFailed(*Core, time.Time, uint32)  {}
+
+// pingOwner is a kind of ping that has a timer.
+type pingOwner interface {
+	ackHandler
+	timerHandler
+}
+
+// awaitAck returns a sequence number for a ping, whose ack will go to h.
 //
 // The number is random, because an attacker who guessed it could answer for a member that has
 // crashed. No other ping in flight has it, and it is not 0, which stands for no ping. The
@@ -78,35 +88,35 @@ type pings struct {
 //
 // An ack counts whatever host it comes from: a member with several interfaces, or behind
 // address translation, may answer from another address than the one that it announces.
-func (c *Core) awaitAck(what any) (seq uint32) {
+func (c *Core) awaitAck(h ackHandler) (seq uint32) {
 	for {
 		c.pings.seq = c.pings.newSeq()
 		if c.pings.seq != 0 && c.awaited[c.pings.seq] == nil {
-			c.awaited[c.pings.seq] = what
+			c.awaited[c.pings.seq] = h
 			return c.pings.seq
 		}
 	}
 }
 
-// awaited holds what each ping in flight is for, by its number: see awaitAck.
-type awaited map[uint32]any
+// awaited holds the handler of each ping in flight, by its number: see awaitAck.
+type awaited map[uint32]ackHandler
 
 // forget forgets the ping with that number, unless another ping has the number by now.
-func (a awaited) forget(seq uint32, what any) {
-	if a[seq] == what {
+func (a awaited) forget(seq uint32, h ackHandler) {
+	if a[seq] == h {
 		delete(a, seq)
 	}
 }
 
 // ping is what the kinds of ping with a deadline have in common. Each of them embeds it, and is its owner.
 type ping struct {
-	seq    uint32             // 0 until the first ping is sent
-	stream swim.DialID        // the last ping over a stream, or 0
-	timer  deadline.Item[any] // its Value is the owner
+	seq    uint32                      // 0 until the first ping is sent
+	stream swim.DialID                 // the last ping over a stream, or 0
+	timer  deadline.Item[timerHandler] // its Value is the owner
 }
 
 // begin gives p a new number in place of its last one. owner gets the ack and the timer.
-func (c *Core) begin(p *ping, owner any) {
+func (c *Core) begin(p *ping, owner pingOwner) {
 	if p.seq != 0 {
 		c.awaited.forget(p.seq, owner)
 	}
@@ -114,75 +124,37 @@ func (c *Core) begin(p *ping, owner any) {
 }
 
 // end forgets the number, the timer and the stream of p, so that its owner hears of none of them again.
-func (c *Core) end(p *ping) {
+func (c *Core) end(p *ping, owner pingOwner) {
 	c.timers.Remove(&p.timer)
-	c.awaited.forget(p.seq, p.timer.Value)
+	c.awaited.forget(p.seq, owner)
 	delete(c.dials, p.stream)
 }
 
 func (c *Core) handleAck(now time.Time, in *swim.Message) {
 	m, received := &in.Ack, in.Received
-	switch what := c.awaited[m.SeqNo].(type) {
-	case nil:
-		c.health.StrayAck(received, m.SeqNo)
-		c.pacer.LaneAck(received, m.SeqNo)
-		c.loss.Acked(now, m.SeqNo)
-		if !m.Left {
-			c.reconcile.Stale.Acked(m.SeqNo)
-		}
-	case *probe:
-		c.probeAcked(now, received, what, &in.From, m)
-		if m.Difference != 0 {
-			c.repairList(now, what.member, m.Difference)
-		}
-	case *lastLook:
-		c.postpone(now, what)
-	case *deathCheck:
-		what.answered(c, now)
-	case *alarm:
-		c.alarmAnswered(now, what)
-	case *departure:
-		c.leaverAnswered(now, what.member, m.Left)
-	case *inquiry:
-		c.inquiryAnswered(now, what, in)
-	case *former:
-		c.awaited.forget(m.SeqNo, what)
-		c.formerAnswered(now, what)
-	case *rival:
-		c.awaited.forget(m.SeqNo, what)
-		c.rivalAnswered()
-	case *relay:
-		c.endRelay(what)
-		c.reply(what.to, what.gossip, wire.Ack{SeqNo: what.theirSeq}.Append(c.fx.Buf))
-	case *userPing:
-		c.endPing(what, swim.Completion{OK: true, RTT: received.Sub(what.sent), Key: in.Key, Got: string(m.Got)})
-	case *watch.Heartbeat:
-		c.awaited.forgetPings(what, what.Acked(now, received, m.SeqNo, &c.fx.Watches))
-	case *lostPing:
-		delete(c.awaited, m.SeqNo)
-		c.heal.Answered(now, what.sent, what.name)
-		c.healRound(now)
-	case *greeting:
-		c.end(&what.ping)
-		c.answeredUs(what.member)
-	case *ownLeave:
-		delete(c.awaited, m.SeqNo)
-		c.rtt.Observe(received.Sub(what.sent)) // for DeliveryTime, in a node that has not probed yet
-		what.answered(c.fx)
+	if h := c.awaited[m.SeqNo]; h != nil {
+		h.onAck(c, now, in)
+		return
+	}
+	c.health.StrayAck(received, m.SeqNo)
+	c.pacer.LaneAck(received, m.SeqNo)
+	c.loss.Acked(now, m.SeqNo)
+	if !m.Left {
+		c.reconcile.Stale.Acked(m.SeqNo)
+	}
+}
+
+func (c *Core) handleNack(now time.Time, from swim.Endpoint, m *wire.Nack) {
+	c.loss.Nacked(m.SeqNo)
+	if h := c.awaited[m.SeqNo]; h != nil {
+		h.onNack(c, now, from)
 	}
 }
 
 // SendFailed says that the ping with this sequence number never left this host, so that
-// no ack will come. A probe goes on with its helpers: their answers show whether the
-// target or this node's network is at fault.
+// no ack will come.
 func (c *Core) SendFailed(now time.Time, seq uint32) {
-	switch what := c.awaited[seq].(type) {
-	case *probe:
-		what.notSent = what.notSent || seq == what.seq
-		if !what.indirect {
-			c.askHelpers(now, what)
-		}
-	case *userPing:
-		c.endPing(what, swim.Completion{})
+	if h := c.awaited[seq]; h != nil {
+		h.onSendFailed(c, now, seq)
 	}
 }

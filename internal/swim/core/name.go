@@ -49,9 +49,9 @@ const (
 // its name is reserved.
 type claim struct {
 	member *member
-	alive  wire.Alive         // its bytes are a copy; Port is set
-	told   bool               // the claimant was told that the member is dead
-	timer  deadline.Item[any] // when the name is free or, while the member lives, the end of claimLife
+	alive  wire.Alive                  // its bytes are a copy; Port is set
+	told   bool                        // the claimant was told that the member is dead
+	timer  deadline.Item[timerHandler] // when the name is free or, while the member lives, the end of claimLife
 }
 
 // claimedElsewhere handles an alive message for m from another address than the known one.
@@ -60,11 +60,11 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 	byFormer := former != nil
 	switch {
 	case m == c.self:
-		c.ownNameClaimed(now, a, port)
+		c.rival.handleClaim(c, now, a, port)
 	case byFormer && !c.supersedes(a, m):
 		// an old update from the time before the name moved
 	case byFormer && !former.left && (former.key == nil || c.credentialOf(a.Vsn).signedBy(former.key)):
-		c.formerClaims(now, former, a, port)
+		former.handleClaim(c, now, a, port)
 	case c.reclaimable(now, m):
 		c.moveName(now, m, a, port)
 	case !c.p.Has(swim.MechClaim):
@@ -72,7 +72,7 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 	case m.State() == swim.Dead && c.p.Reclaim > 0:
 		c.conflict(m, a, port)
 		if cl := c.rememberClaim(now, m, a, port); cl != nil {
-			c.reserve(now, cl, c.p.Reclaim)
+			cl.reserve(c, now, c.p.Reclaim)
 		}
 	case !m.Gone():
 		mayBeGone := m.State() == swim.Suspect || detailsOf(m).departure != nil
@@ -124,8 +124,8 @@ func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, 
 	case r.departure != nil:
 	case r.probe != nil:
 		if p := r.probe; first && c.p.ProbeInterval > 0 && !p.streamAnswered && p.deadline.Sub(now) > c.probeTime(now, m) {
-			c.giveUp(p)
-			c.endProbe(now, p, 0)
+			p.giveUp(c)
+			p.end(c, now, 0)
 			c.startProbe(now, m)
 		}
 	case c.p.ProbeInterval > 0:
@@ -161,28 +161,28 @@ func (c *Core) sentByClaimant(m *member, at netip.AddrPort) bool {
 	return cl != nil && c.gate.Sender() == at && swim.AddrPort(cl.alive.Addr, cl.alive.Port) == at
 }
 
-func (c *Core) forgetClaim(cl *claim) {
+func (cl *claim) forget(c *Core) {
 	c.timers.Remove(&cl.timer)
 	c.claims = slices.DeleteFunc(c.claims, func(other *claim) bool { return other == cl })
 }
 
 // reserve lets a claim wait until its member has been dead for that time, or is forgotten.
-func (c *Core) reserve(now time.Time, cl *claim, dead time.Duration) {
+func (cl *claim) reserve(c *Core, now time.Time, dead time.Duration) {
 	wait := min(dead, c.p.GossipToDead) - c.table.StateAge(now, cl.member)
 	c.timers.Set(now, &cl.timer, now.Add(wait))
 }
 
-// claimDue handles the end of a claim: the name is free, or the claim is too old. Unless
+// onTimer handles the end of a claim: the name is free, or the claim is too old. Unless
 // Reclaim is set, the claimant is told first that the member is dead.
-func (c *Core) claimDue(now time.Time, cl *claim) {
+func (cl *claim) onTimer(c *Core, now time.Time) {
 	m := cl.member
 	if m.State() == swim.Dead && c.p.Reclaim <= 0 && !cl.told && c.table.StateAge(now, m) < c.p.GossipToDead {
 		cl.told = true
 		c.tellClaimant(m, swim.AddrPort(cl.alive.Addr, cl.alive.Port))
-		c.reserve(now, cl, 2*c.p.GossipInterval)
+		cl.reserve(c, now, 2*c.p.GossipInterval)
 		return
 	}
-	c.forgetClaim(cl)
+	cl.forget(c)
 	if m.Gone() && (c.p.Reclaim > 0 || cl.alive.Incarnation > m.Incarnation()) {
 		c.moveName(now, m, &cl.alive, cl.alive.Port)
 	}
@@ -202,7 +202,7 @@ func (c *Core) ownerAnswered(now time.Time, m *member) {
 	if cl == nil {
 		return
 	}
-	c.forgetClaim(cl)
+	cl.forget(c)
 	h := editHistory(m)
 	h.answered, h.claimant = now, swim.AddrPort(cl.alive.Addr, cl.alive.Port)
 	c.conflict(m, &cl.alive, cl.alive.Port)
@@ -225,7 +225,7 @@ func (c *Core) nameIsFree(now time.Time, m *member) {
 		c.moveName(now, m, &cl.alive, cl.alive.Port)
 		return
 	}
-	c.reserve(now, cl, max(c.p.Reclaim, c.p.GossipInterval))
+	cl.reserve(c, now, max(c.p.Reclaim, c.p.GossipInterval))
 }
 
 // moveName gives the name of m, which is dead or has left, to the node at another address.
@@ -245,7 +245,7 @@ func (c *Core) replace(now time.Time, m *member, a *wire.Alive, port uint16) {
 	}
 	c.forgetFormer(m)
 	if cl := c.claims.of(m); cl != nil {
-		c.forgetClaim(cl)
+		cl.forget(c)
 	}
 	c.alive(now, m, a, port)
 }
@@ -256,6 +256,7 @@ func (c *Core) traceMove(m *member, from, to netip.AddrPort) {
 
 // former is the node that had a name before the name moved.
 type former struct {
+	acksOnly
 	ping
 	member *member // the present owner
 	node   *swim.Node
@@ -284,8 +285,8 @@ func formerAt(m *member, at netip.AddrPort) *former {
 	return nil
 }
 
-// formerDue asks the former owner again, or forgets it.
-func (c *Core) formerDue(now time.Time, f *former) {
+// onTimer asks the former owner again, or forgets it.
+func (f *former) onTimer(c *Core, now time.Time) {
 	if f.asked == formerAsked {
 		c.forgetFormer(f.member)
 		return
@@ -293,33 +294,34 @@ func (c *Core) formerDue(now time.Time, f *former) {
 	f.asked++
 	c.timers.Set(now, &f.timer, now.Add(formerPause<<f.asked))
 	if !f.left && c.rng.IntN(max(1, c.table.Live())) < formerAskers {
-		c.pingFormer(now, f)
+		f.send(c, now)
 	}
 }
 
-// pingFormer pings the former owner by its name, because the address may belong to another
+// send pings the former owner by its name, because the address may belong to another
 // node by now.
-func (c *Core) pingFormer(now time.Time, f *former) {
+func (f *former) send(c *Core, now time.Time) {
 	c.begin(&f.ping, f)
 	f.pinged = now
 	c.sendPing(f.node, f.seq)
 }
 
-// formerClaims handles the former owner's claim to the name. A forged claim must not take
+// handleClaim handles the former owner's claim to the name. A forged claim must not take
 // the name from the present owner, so the former owner has to answer a ping.
-func (c *Core) formerClaims(now time.Time, f *former, a *wire.Alive, port uint16) {
+func (f *former) handleClaim(c *Core, now time.Time, a *wire.Alive, port uint16) {
 	if f.claim == nil || a.Incarnation > f.claim.Incarnation {
 		cloned := cloneAlive(a, port)
 		f.claim = &cloned
 	}
-	if c.awaited[f.seq] != any(f) || now.Sub(f.pinged) >= c.p.ProbeTimeout {
-		c.pingFormer(now, f)
+	if c.awaited[f.seq] != f || now.Sub(f.pinged) >= c.p.ProbeTimeout {
+		f.send(c, now)
 	}
 }
 
-// formerAnswered handles an ack of the former owner. If it has not claimed the name yet, it
+// onAck handles an ack of the former owner. If it has not claimed the name yet, it
 // may not know that it was declared dead. This node tells it, and it refutes.
-func (c *Core) formerAnswered(now time.Time, f *former) {
+func (f *former) onAck(c *Core, now time.Time, in *swim.Message) {
+	c.awaited.forget(in.Ack.SeqNo, f)
 	m, a := f.member, f.claim
 	if a == nil || !c.supersedes(a, m) {
 		c.fx.SendToNode(f.node, appendDead(c.fx.Buf, m, c.p.Name))
@@ -335,7 +337,7 @@ func (c *Core) forgetFormer(m *member) {
 	if f == nil {
 		return
 	}
-	c.end(&f.ping)
+	c.end(&f.ping, f)
 	editHistory(m).former = nil
 }
 
@@ -354,6 +356,7 @@ func (c *Core) conflict(m *member, a *wire.Alive, port uint16) {
 // node raises its incarnation, to make its own record the newer one, and pings the other
 // address. Only an answer proves that there are two nodes.
 type rival struct {
+	acksOnly
 	node     *swim.Node // what it says about itself; nil if there was no claim
 	seq      uint32     // of the last ping to it
 	pinged   time.Time  // when that was sent
@@ -363,9 +366,8 @@ type rival struct {
 	listedSelf time.Time // when a member last pinged this node
 }
 
-// ownNameClaimed handles an alive message that has this node's name and another address.
-func (c *Core) ownNameClaimed(now time.Time, a *wire.Alive, port uint16) {
-	r := &c.rival
+// handleClaim handles an alive message that has this node's name and another address.
+func (r *rival) handleClaim(c *Core, now time.Time, a *wire.Alive, port uint16) {
 	if a.Incarnation >= c.incarnation && !(r.answered && r.listed) {
 		c.renew(a.Incarnation)
 		c.announce(now)
@@ -392,10 +394,10 @@ func (c *Core) ownNameClaimed(now time.Time, a *wire.Alive, port uint16) {
 	c.fx.Send(swim.Endpoint{Addr: at, Name: c.p.Name}, ping.Append(c.fx.Buf))
 }
 
-// rivalAnswered handles the proof that another node has this node's name. Users are told
+// onAck handles the proof that another node has this node's name. Users are told
 // which of the two the members list.
-func (c *Core) rivalAnswered() {
-	r := &c.rival
+func (r *rival) onAck(c *Core, _ time.Time, in *swim.Message) {
+	c.awaited.forget(in.Ack.SeqNo, r)
 	r.answered = true
 	if c.leaving {
 		return
@@ -453,3 +455,7 @@ const pingedLately = 5
 func (c *Core) pingedByMember(now time.Time) {
 	c.rival.listedSelf, c.rival.listed = now, false
 }
+
+func (f *former) count(*waits, uint32) {}
+
+func (r *rival) count(*waits, uint32) {}

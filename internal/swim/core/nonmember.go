@@ -142,6 +142,7 @@ func (c *Core) answeredUs(m *member) {
 
 // greeting is a ping to an unheard member that would get gossip otherwise.
 type greeting struct {
+	acksOnly
 	ping
 	member *member
 }
@@ -215,6 +216,15 @@ func (c *Core) handleGossip(now time.Time, from *swim.Endpoint, a *wire.Alive) {
 	c.handleAlive(now, a)
 	c.gate.SetSender(netip.AddrPort{})
 	if c.ownLeave != nil && c.table.Live() > before {
-		c.tellNewcomer(c.table.Find(a.Node))
+		c.ownLeave.tellNewcomer(c, c.table.Find(a.Node))
 	}
 }
+
+func (g *greeting) onAck(c *Core, _ time.Time, _ *swim.Message) {
+	c.end(&g.ping, g)
+	c.answeredUs(g.member)
+}
+
+func (g *greeting) onTimer(c *Core, _ time.Time) { c.end(&g.ping, g) }
+
+func (g *greeting) count(w *waits, _ uint32) { w.greetings++ }

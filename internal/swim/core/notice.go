@@ -49,6 +49,7 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 	if f := c.damping.Of(m.Name()); f != nil {
 		if hold := c.damping.Returned(now, f, m.Incarnation()); hold > 0 {
 			editDetails(m, func(r details) details { r.hidden = true; return r })
+			f.Timer.Value = holdTimer{f}
 			c.timers.Set(now, &f.Timer, now.Add(hold))
 			c.trace(swim.TraceEvent{Kind: swim.TraceHeld, Node: m.Name(), D: hold})
 			c.note(now, m, swim.Evidence{Kind: swim.EvidenceHeld, D: hold})
@@ -61,9 +62,13 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 	}
 }
 
-// holdEnded shows a member at the end of its hold. If the member is suspect at that
+// holdTimer handles the timer of a member that is hidden because it flaps.
+type holdTimer struct{ flap *damping.Flap[timerHandler] }
+
+// onTimer shows a member at the end of its hold. If the member is suspect at that
 // moment, it is held for as long again.
-func (c *Core) holdEnded(now time.Time, f *damping.Flap) {
+func (t holdTimer) onTimer(c *Core, now time.Time) {
+	f := t.flap
 	m := c.table.Named(f.Name)
 	if m == nil || !detailsOf(m).hidden || c.isLossy(m) {
 		return

@@ -72,8 +72,8 @@ func TestDampingCanBeSwitchedOff(t *testing.T) {
 		t.Errorf("held against the dead: %v, %v", s.damping.Of("dies"), s.damping.Of("new"))
 	}
 	now = now.Add(hold)
-	s.holdEnded(now, s.damping.Of("back"))
-	s.holdEnded(now, s.damping.Of("doubted"))
+	holdTimer{s.damping.Of("back")}.onTimer(s, now)
+	holdTimer{s.damping.Of("doubted")}.onTimer(s, now)
 	if detailsOf(s.table.Named("back")).hidden || detailsOf(s.table.Named("doubted")).hidden {
 		t.Errorf("hidden: %v, %v", detailsOf(s.table.Named("back")).hidden, detailsOf(s.table.Named("doubted")).hidden)
 	}

@@ -73,7 +73,7 @@ func (c *Core) startPatientProbe(now time.Time, m *member, grace time.Duration) 
 		p.deadline = swim.MaxTime(p.deadline, p.late.Add(c.indirectWait(m)))
 	}
 	c.timers.Set(now, &p.timer, now.Add(c.pingAgainAfter(now, m, timeout)))
-	c.pingTarget(now, p, p.seq)
+	p.pingTarget(c, now, p.seq)
 }
 
 // probeTime returns how long a probe may take. If another address claims the name of m, that explains a silence
@@ -104,7 +104,7 @@ func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) t
 // nextPing returns when the ping after this one is due, or p.late if there is none. In an unsettled
 // cluster up to three pings follow the second one, because a ping costs much less than an
 // accusation and its refutation, which all members pass on.
-func (c *Core) nextPing(now time.Time, p *probe) time.Time {
+func (p *probe) nextPing(c *Core, now time.Time) time.Time {
 	m := p.member
 	pause := max(p.late.Sub(p.sent)/8, c.roundTripOf(m).Timeout())
 	if !c.health.Unsettled(now) || m.State() != swim.Alive || !c.heard(now, m) || pause <= 0 || p.late.Sub(now) < 2*pause {
@@ -115,19 +115,19 @@ func (c *Core) nextPing(now time.Time, p *probe) time.Time {
 
 // pingAgain repeats the ping. The new one has its own sequence number, so that the round trip
 // is measured from the ping that was answered.
-func (c *Core) pingAgain(now time.Time, p *probe) {
+func (p *probe) pingAgain(c *Core, now time.Time) {
 	if p.again != p.seq {
 		delete(c.awaited, p.again)
 	}
 	p.again, p.sentAgain = c.awaitAck(p), now
-	c.pingTarget(now, p, p.again)
+	p.pingTarget(c, now, p.again)
 }
 
 // pingTarget sends one of the pings. To a suspect it carries the accusation.
 // Otherwise the first one carries gossip. The second one does not, because a member that
 // answers makes better use of that transmission. Nor do pings to hidden or unheard newcomers: when many join
 // at once, these pings would use up the updates about them.
-func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
+func (p *probe) pingTarget(c *Core, now time.Time, seq uint32) {
 	m := p.member
 	switch {
 	case m.State() != swim.Alive && c.p.Has(swim.MechBuddy):
@@ -145,24 +145,24 @@ func (c *Core) pingTarget(now time.Time, p *probe, seq uint32) {
 	}
 }
 
-// continueProbe repeats the ping, asks the helpers or ends the probe, whichever is due.
-func (c *Core) continueProbe(now time.Time, p *probe) {
+// onTimer repeats the ping, asks the helpers or ends the probe, whichever is due.
+func (p *probe) onTimer(c *Core, now time.Time) {
 	if !p.indirect && now.Before(p.late) {
-		c.timers.Set(now, &p.timer, c.nextPing(now, p))
-		c.pingAgain(now, p)
+		c.timers.Set(now, &p.timer, p.nextPing(c, now))
+		p.pingAgain(c, now)
 		return
 	}
 	if !p.indirect {
 		c.trace(swim.TraceEvent{Kind: swim.TraceProbeTimeout, Node: p.member.Name()})
 		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceAckLate, D: now.Sub(p.sent), RTT: p.member.RTT.Average()})
-		c.askHelpers(now, p)
+		p.askHelpers(c, now)
 		return
 	}
-	c.endUnacked(now, p)
+	p.endUnacked(c, now)
 }
 
 // askHelpers asks other members to ping the target, and pings it over a stream.
-func (c *Core) askHelpers(now time.Time, p *probe) {
+func (p *probe) askHelpers(c *Core, now time.Time) {
 	p.indirect = true
 	p.asked, p.deadline = now, p.deadline.Add(c.health.Grace(now.Sub(p.late)))
 	target := &p.member.Record().Node
@@ -172,8 +172,8 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 			return
 		}
 		// No helpers, but a third ping, and a stream, because a firewall may drop UDP.
-		c.pingTarget(now, p, p.again)
-		c.pingOverStream(now, p)
+		p.pingTarget(c, now, p.again)
+		p.pingOverStream(c, now)
 		return
 	}
 	checks := c.p.IndirectChecks
@@ -181,7 +181,7 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 		checks = min(checks, 1) // one nack is enough to end deafness
 	}
 	mayHelp := func(m *member) bool { return m != p.member && c.isPartner(now, m) }
-	helpers := c.pickQuick(checks, c.ackWait(p), mayHelp)
+	helpers := c.pickQuick(checks, p.ackWait(c), mayHelp)
 	c.preferThirdZone(helpers, p.member, mayHelp)
 	for _, h := range helpers {
 		nack := h.Record().PMax >= 4 && c.p.Has(swim.MechAwareness)
@@ -190,14 +190,14 @@ func (c *Core) askHelpers(now time.Time, p *probe) {
 		}
 		c.sendPiggyback(h.Endpoint(), c.appendIndirectPing(c.fx.Buf, p.seq, target, nack), 0)
 	}
-	c.timers.Set(now, &p.timer, c.helpersLate(now, p))
+	c.timers.Set(now, &p.timer, p.helpersLate(c, now))
 	if len(helpers) > 0 {
 		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceHelpers, N: len(helpers)})
 	}
-	c.pingOverStream(now, p)
+	p.pingOverStream(c, now)
 }
 
-func (c *Core) pingOverStream(now time.Time, p *probe) {
+func (p *probe) pingOverStream(c *Core, now time.Time) {
 	if c.p.PingsOverStream(&p.member.Record().Node) {
 		p.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: p.member.Endpoint(), Seq: p.seq, Deadline: p.deadline}, p)
 	}
@@ -208,11 +208,11 @@ func (c *Core) pingOverStream(now time.Time, p *probe) {
 // has never sent a nack, helpersLate returns the deadline of the probe. Helpers differ
 // much, because other implementations wait for their whole ProbeTimeout before they send
 // a nack.
-func (c *Core) helpersLate(now time.Time, p *probe) time.Time {
+func (p *probe) helpersLate(c *Core, now time.Time) time.Time {
 	if !c.p.Has(swim.MechAdaptiveTimeout) || len(p.helpers) == 0 {
 		return p.deadline
 	}
-	wait := c.ackWait(p)
+	wait := p.ackWait(c)
 	for _, h := range p.helpers {
 		nackTime := detailsOf(h.member).nackTime
 		if nackTime.Mean == 0 {
@@ -226,14 +226,9 @@ func (c *Core) helpersLate(now time.Time, p *probe) time.Time {
 	return p.deadline
 }
 
-// handleNack handles a helper's message that it received no ack from the target.
-func (c *Core) handleNack(now time.Time, from swim.Endpoint, m *wire.Nack) {
-	if u, ok := c.awaited[m.SeqNo].(*userPing); ok {
-		u.nacked = true // a late ack still counts
-	}
-	c.loss.Nacked(m.SeqNo)
-	p, _ := c.awaited[m.SeqNo].(*probe)
-	if p == nil || p.nacks == len(p.helpers) || !p.countNack(now, from) {
+// onNack counts the nack, and shortens the wait after the last one.
+func (p *probe) onNack(c *Core, now time.Time, from swim.Endpoint) {
+	if p.nacks == len(p.helpers) || !p.countNack(now, from) {
 		return
 	}
 	if p.nacks == 0 {
@@ -243,7 +238,7 @@ func (c *Core) handleNack(now time.Time, from swim.Endpoint, m *wire.Nack) {
 	c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceNack})
 	if p.nacks == len(p.helpers) && c.p.Has(swim.MechAdaptiveTimeout) {
 		// No more nacks will come. Wait only for an ack and for the stream.
-		wait := c.ackWait(p)
+		wait := p.ackWait(c)
 		if p.member.RTT.Mean == 0 { // the helpers may know that the target is slow, and then send their nacks late
 			wait = max(wait, time.Duration(2*float64(p.firstNack)/nackShare))
 			if now.Sub(p.asked) > wait { // only the last helper knows it
@@ -275,8 +270,13 @@ func (p *probe) countNack(now time.Time, from swim.Endpoint) bool {
 	return true
 }
 
-// probeAcked ends a probe whose target has answered, directly or through a helper.
-func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint, m *wire.Ack) {
+// onAck ends a probe whose target has answered, directly or through a helper.
+func (p *probe) onAck(c *Core, now time.Time, in *swim.Message) {
+	m, received := &in.Ack, in.Received
+	if m.Unknown { // the member does not know this node, so the seeds where it was are tried
+		c.heal.Forgotten(now, p.member.Name())
+		c.setHealTimer(now)
+	}
 	c.health.Answered(now)
 	c.health.CountAck(m.Unknown || string(m.Got) == gotHidden)
 	sent := p.sent
@@ -284,7 +284,7 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 		sent = p.sentAgain
 	}
 	took := received.Sub(sent)
-	direct := !p.indirect || from.Addr == p.member.Addr()
+	direct := !p.indirect || in.From.Addr == p.member.Addr()
 	inTime := !p.indirect || received.Sub(p.sent) < c.ackTimeout(p.member)
 	result := probelog.Helper
 	if direct {
@@ -298,7 +298,7 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 	} else if inTime {
 		setMayBeSlow(p.member, false) // otherwise a helper with a shorter path would overtake every direct ack
 	}
-	if direct || !c.directAckMayFollow(p, received) {
+	if direct || !p.directAckMayFollow(c, received) {
 		c.logProbe(now, p, result, took)
 	}
 	if direct && inTime {
@@ -311,11 +311,14 @@ func (c *Core) probeAcked(now, received time.Time, p *probe, from *swim.Endpoint
 		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceAck, D: received.Sub(p.sent)})
 	}
 	c.suspectAnswered(now, p.member)
-	c.endAnswered(now, p)
+	p.endAnswered(c, now)
+	if m.Difference != 0 {
+		c.repairList(now, p.member, m.Difference)
+	}
 }
 
 // endAnswered ends a probe whose target has answered, by packet or over a stream.
-func (c *Core) endAnswered(now time.Time, p *probe) {
+func (p *probe) endAnswered(c *Core, now time.Time) {
 	if c.awaitsAnswer(p.member) {
 		c.show(p.member)
 	}
@@ -323,12 +326,12 @@ func (c *Core) endAnswered(now time.Time, p *probe) {
 	c.signOfLife(now, p.member)
 	c.ownerAnswered(now, p.member)
 	c.health.ProbeAnswered()
-	c.endProbe(now, p, -1)
+	p.end(c, now, -1)
 	c.answeredUs(p.member)
 }
 
 // endUnacked ends a probe without an ack.
-func (c *Core) endUnacked(now time.Time, p *probe) {
+func (p *probe) endUnacked(c *Core, now time.Time) {
 	name := p.member.Name()
 	c.health.NoteNoAck(now) // or slow acks would delay all probes of a node that gets no further one
 	if p.streamAnswered {
@@ -338,12 +341,12 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceStreamOK})
 		c.logProbe(now, p, probelog.Stream, 0)
 		c.health.CountStreamAck()
-		c.endAnswered(now, p)
+		p.endAnswered(c, now)
 		c.fetchRefutation(now, p.member)
 		return
 	}
 	c.logProbe(now, p, probelog.None, 0)
-	c.giveUp(p)
+	p.giveUp(c)
 	// Each missing nack means that this node and a helper do not reach each other. So the
 	// fault may be this node's.
 	delta := 1
@@ -363,7 +366,7 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	}
 	c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceProbeFailed, D: now.Sub(p.sent), N: c.health.Score()})
 	deaf := c.deafTo(now, p)
-	c.endProbe(now, p, delta)
+	p.end(c, now, delta)
 	// A claim to the name explains the silence, so this node need not look for the fault in itself.
 	claimed := c.claims.of(p.member) != nil
 	if claimed || (!deaf && !c.withhold(now, p.member)) {
@@ -373,10 +376,33 @@ func (c *Core) endUnacked(now time.Time, p *probe) {
 	c.renewTable(now)
 }
 
-func (c *Core) endProbe(now time.Time, p *probe, healthDelta int) {
-	c.end(&p.ping)
+func (p *probe) end(c *Core, now time.Time, healthDelta int) {
+	c.end(&p.ping, p)
 	delete(c.awaited, p.again)
 	editDetails(p.member, func(r details) details { r.probe = nil; return r })
 	c.trace(swim.TraceEvent{Kind: swim.TraceProbeEnd, Node: p.member.Name(), D: now.Sub(p.sent)})
 	c.adjustHealth(healthDelta)
+}
+
+// onSendFailed goes on with indirect pings. Their answers show whether the target or this node's
+// network is at fault.
+func (p *probe) onSendFailed(c *Core, now time.Time, seq uint32) {
+	p.notSent = p.notSent || seq == p.seq
+	if !p.indirect {
+		p.askHelpers(c, now)
+	}
+}
+
+// onDialed notes the result of the TCP ping, which counts only if no ack comes.
+func (p *probe) onDialed(c *Core, now time.Time, result dialResult) {
+	p.streamAnswered = result == dialOK
+	if !p.streamAnswered {
+		c.note(now, p.member, swim.Evidence{Kind: swim.EvidenceStreamFailed})
+	}
+}
+
+func (p *probe) count(w *waits, seq uint32) {
+	if seq == p.seq { // and not its second ping
+		w.probes++
+	}
 }

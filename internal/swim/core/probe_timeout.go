@@ -33,7 +33,7 @@ func (c *Core) usualAckTimeout(m *member) time.Duration {
 }
 
 // giveUp remembers a probe that ends without an ack. After a nack it does not, because then only the target is slow.
-func (c *Core) giveUp(p *probe) {
+func (p *probe) giveUp(c *Core) {
 	if p.nacks == 0 {
 		c.health.GiveUp(p.seq, p.sent)
 	}

@@ -33,3 +33,6 @@ func (c *Core) repairList(now time.Time, m *member, difference uint32) {
 
 // mayRepair reports whether this node begins repairs, and invites those of other nodes.
 func (c *Core) mayRepair() bool { return !c.leaving && !c.health.Overloaded() }
+
+// onDialed has nothing to do: if the lists still differ, later acks say so.
+func (listRepair) onDialed(*Core, time.Time, dialResult) {}

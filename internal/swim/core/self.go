@@ -49,8 +49,8 @@ func (c *Core) repeatOwnUpdate(now time.Time) {
 		if !c.leaveUnheard() {
 			return
 		}
-		tell = c.tellLeave
-		c.tellListers(nil)
+		tell = func(m *member) { c.ownLeave.tellLeave(c, m) }
+		c.ownLeave.tellListers(c, nil)
 	}
 	eligible := func(m *member) bool { return c.listens(now, m) && !m.Gone() && c.heard(now, m) }
 	for _, m := range c.choose(c.p.GossipNodes, eligible) {

@@ -143,7 +143,7 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string, followUp
 		sp.spared = MaxSpared // no last look
 	}
 	editDetails(m, func(r details) details { r.suspicion = sp; return r })
-	sp.timer.Value = m
+	sp.timer.Value = suspicionTimer{m}
 	c.awaitEnd(now, m)
 	kind := swim.EvidenceAccused
 	if accuser == "" {
@@ -179,7 +179,7 @@ func (c *Core) endSuspicion(m *member) {
 		return
 	}
 	if sp.look != nil {
-		c.endLastLook(sp.look)
+		sp.look.end(c)
 	}
 	if sp.check != nil {
 		sp.check.end(c)

@@ -23,7 +23,7 @@ import (
 // min grows with the cluster. In a large one, further confirmations bring the timeout down to
 // that of cappedSize members.
 type suspicion struct {
-	timer deadline.Item[any] // see awaitEnd and suspicionExpired
+	timer deadline.Item[timerHandler] // see awaitEnd and suspicionTimer.onTimer
 
 	// The accusers.
 	accuser      string   // the first one; empty if a push/pull brought the accusation
@@ -174,8 +174,12 @@ func (c *Core) awaitEnd(now time.Time, m *member) {
 	c.timers.Set(now, &sp.timer, due)
 }
 
-// suspicionExpired reminds m, takes the last look at it or, after that, declares it dead.
-func (c *Core) suspicionExpired(now time.Time, m *member) {
+// suspicionTimer handles the timer of a suspect.
+type suspicionTimer struct{ member *member }
+
+// onTimer reminds the suspect, takes the last look at it or, after that, declares it dead.
+func (t suspicionTimer) onTimer(c *Core, now time.Time) {
+	m := t.member
 	sp := detailsOf(m).suspicion
 	if f := detailsOf(m).departure; f != nil {
 		// The departure decides, because m may not have been asked yet. Its end removes this timer.
@@ -218,11 +222,11 @@ func (c *Core) suspicionExpired(now time.Time, m *member) {
 		// The refutation may wait in a queue. Those who confirmed may be starved too, so only the longest timeout binds.
 		if sp.look != nil && sp.declaredDead { // the verdict comes only once, so its look must go on
 			c.timers.Set(now, &sp.timer, now.Add(min(left, c.p.ProbeInterval)))
-			c.lookOverStream(now, &sp.look.look, now.Add(min(left, sp.min))) // a refusal ends the wait
+			sp.look.pingOverStream(c, now, now.Add(min(left, sp.min)), sp.look) // a refusal ends the wait
 			return
 		}
 		if sp.look != nil {
-			c.endLastLook(sp.look)
+			sp.look.end(c)
 		}
 		sp.notBefore = now.Add(min(left, sp.min))
 		c.awaitEnd(now, m)

@@ -18,9 +18,9 @@ type look struct {
 	timeout time.Duration // the member's ack timeout at that time
 }
 
-// startLook sends the first ping. owner contains l, and gets its acks, streams and timer.
+// start sends the first ping. owner contains l, and gets its acks and timer.
 // crashed says that a wire to m has broken, here or at a witness.
-func (c *Core) startLook(now time.Time, l *look, m *member, owner any, crashed bool) {
+func (l *look) start(c *Core, now time.Time, m *member, owner pingOwner, crashed bool) {
 	*l = look{member: m, began: now, timeout: c.ackTimeout(m)}
 	if crashed {
 		l.timeout = c.usualAckTimeout(m)
@@ -44,14 +44,14 @@ func (c *Core) pingAccused(m *member, seq uint32) {
 
 // earlyStream returns how long a look that expects a crash waits for an ack before it tries a
 // stream: 6 ms in a local network. So a living member usually gets no stream.
-func (c *Core) earlyStream(l *look) time.Duration {
+func (l *look) earlyStream(c *Core) time.Duration {
 	return min(l.timeout/2, max(l.timeout/16, 2*c.roundTripOf(l.member).Average()))
 }
 
-// lookOverStream pings the member over a stream, unless the last one is still under way.
-func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
+// pingOverStream pings the member over a stream, unless the last one is still under way.
+func (l *look) pingOverStream(c *Core, now time.Time, deadline time.Time, owner dialHandler) {
 	if c.p.PingsOverStream(&l.member.Record().Node) && c.dials[l.stream] == nil {
-		l.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: l.member.Endpoint(), Seq: l.seq, Deadline: deadline}, l.timer.Value)
+		l.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: l.member.Endpoint(), Seq: l.seq, Deadline: deadline}, owner)
 	}
 }
 
@@ -67,7 +67,7 @@ func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
 //
 // The first looks end together with the suspicion, so they take no extra time. Another member's
 // verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
-// sooner if the member's port refuses the stream. A starved node waits longer: see suspicionExpired.
+// sooner if the member's port refuses the stream. A starved node waits longer: see suspicionTimer.onTimer.
 //
 // A healthy member that a sick node has accused is spared if it answers. An answer to any probe since the
 // suspicion began counts as much.
@@ -78,6 +78,7 @@ func (c *Core) lookOverStream(now time.Time, l *look, deadline time.Time) {
 
 // lastLook is the last ping before a member is declared dead.
 type lastLook struct {
+	acksOnly
 	look
 	streamAt time.Time // while the stream waits for this node's turn; otherwise zero
 }
@@ -124,7 +125,7 @@ func (c *Core) suspectAnswered(now time.Time, m *member) {
 	if sp := detailsOf(m).suspicion; sp != nil {
 		sp.answered = now
 		if sp.look != nil {
-			c.postpone(now, sp.look)
+			sp.look.onAck(c, now, nil)
 		}
 	}
 }
@@ -148,7 +149,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 		if !l.streamAt.IsZero() { // the verdict has come for which the look has waited
 			c.timers.Set(now, &sp.timer, l.began.Add(l.timeout))
 		} else if l.stream == 0 && l.timer.Scheduled() { // a verdict has come, which may let the stream begin sooner
-			c.timers.Set(now, &l.timer, l.began.Add(c.streamAfter(l)))
+			c.timers.Set(now, &l.timer, l.began.Add(l.streamAfter(c)))
 		}
 		return true
 	}
@@ -157,7 +158,7 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	}
 	l := new(lastLook)
 	sp.look = l
-	c.startLook(now, &l.look, m, l, sp.declaredDead && len(sp.witnesses) > 0)
+	l.start(c, now, m, l, sp.declaredDead && len(sp.witnesses) > 0)
 	end, wait := now.Add(l.timeout), c.streamWait(now, m)
 	if wait > 0 {
 		l.streamAt = now.Add(l.timeout/2 + wait)
@@ -170,14 +171,14 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	}
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceLastLook, D: end.Sub(now)})
 	c.timers.Set(now, &sp.timer, end)
-	c.timers.Set(now, &l.timer, now.Add(c.streamAfter(l)))
+	c.timers.Set(now, &l.timer, now.Add(l.streamAfter(c)))
 	return true
 }
 
 // streamAfter returns how long a last look waits for an ack before it tries a stream.
-func (c *Core) streamAfter(l *lastLook) time.Duration {
+func (l *lastLook) streamAfter(c *Core) time.Duration {
 	if detailsOf(l.member).suspicion.declaredDead && l.member.Record().Wired() && l.streamAt.IsZero() {
-		return c.earlyStream(&l.look)
+		return l.earlyStream(c)
 	}
 	return l.timeout / 2
 }
@@ -197,10 +198,10 @@ func (s *suspicion) earliestVerdict(p *swim.Params) time.Time {
 // maxVerdictWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
 const maxVerdictWait = 10 * time.Second
 
-// lookLate tries a stream when the last ping is not answered in time. Halfway through the ack timeout
+// onTimer tries a stream when the last ping is not answered in time. Halfway through the ack timeout
 // it sends a second ping, if it has tried the stream earlier or cannot try one yet. If a verdict
 // has to wait, one more ping follows just before the end.
-func (c *Core) lookLate(now time.Time, l *lastLook) {
+func (l *lastLook) onTimer(c *Core, now time.Time) {
 	m := l.member
 	if now.Before(l.streamAt) {
 		c.pingAccused(m, l.seq)
@@ -212,7 +213,7 @@ func (c *Core) lookLate(now time.Time, l *lastLook) {
 	if l.stream != 0 || !c.p.PingsOverStream(&m.Record().Node) {
 		c.pingAccused(m, l.seq)
 	} else {
-		c.lookOverStream(now, &l.look, now.Add(min(end.Sub(now), c.p.ProbeTimeout)))
+		l.pingOverStream(c, now, now.Add(min(end.Sub(now), c.p.ProbeTimeout)), l)
 		if halfway := l.began.Add(l.timeout / 2); now.Before(halfway) {
 			c.timers.Set(now, &l.timer, halfway)
 			return
@@ -239,10 +240,10 @@ func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
 	sp.putOffLeft = min(sp.putOffLeft, c.p.ProbeInterval) // enough to read a refutation that waits in the socket
 }
 
-// postpone ends a last look because the member has answered a ping, and lets its
+// onAck ends a last look because the member has answered a ping, and lets its
 // suspicion begin again.
-func (c *Core) postpone(now time.Time, l *lastLook) {
-	c.endLastLook(l)
+func (l *lastLook) onAck(c *Core, now time.Time, _ *swim.Message) {
+	l.end(c)
 	c.endAlarm(l.member)
 	c.ownerAnswered(now, l.member)
 	c.startAnew(now, l.member, now)
@@ -276,7 +277,25 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	}
 }
 
-func (c *Core) endLastLook(l *lastLook) {
-	c.end(&l.ping)
+func (l *lastLook) end(c *Core) {
+	c.end(&l.ping, l)
 	detailsOf(l.member).suspicion.look = nil
+}
+
+func (l *lastLook) onDialed(c *Core, now time.Time, result dialResult) {
+	switch result {
+	case dialOK:
+		l.onAck(c, now, nil)
+	case dialRefused:
+		sp := detailsOf(l.member).suspicion
+		sp.refused = true
+		c.shortenLastLook(now, sp)
+	}
+}
+
+func (l *lastLook) count(w *waits, _ uint32) {
+	w.looks++
+	if l.timer.Scheduled() {
+		w.lateLooks++
+	}
 }

@@ -15,6 +15,7 @@ import (
 // accuses the suspect in gossip, as after a failed probe, and the suspicion has the shortest
 // timeout. If the port has refused the connection, it only lasts for RestartTolerance.
 type deathCheck struct {
+	acksOnly
 	look
 	refused bool
 }
@@ -38,8 +39,8 @@ func (c *Core) deadByMerge(now time.Time, m *member, incarnation uint32) {
 	c.timers.Set(now, &d.timer, now.Add(c.p.ProbeTimeout+turn))
 }
 
-// expired sends the pings or, after them, shortens the suspicion.
-func (d *deathCheck) expired(c *Core, now time.Time) {
+// onTimer sends the pings or, after them, shortens the suspicion.
+func (d *deathCheck) onTimer(c *Core, now time.Time) {
 	m, sp := d.member, detailsOf(d.member).suspicion
 	switch {
 	case sp.look != nil || c.health.Overloaded() || c.health.Deaf():
@@ -64,10 +65,10 @@ func (d *deathCheck) send(c *Core, now time.Time) {
 		d.end(c)
 		return
 	}
-	c.startLook(now, &d.look, m, d, false)
+	d.start(c, now, m, d, false)
 	end := now.Add(max(c.p.ProbeTimeout, d.timeout))
 	c.timers.Set(now, &d.timer, end)
-	c.lookOverStream(now, &d.look, end)
+	d.pingOverStream(c, now, end, d)
 	if !heard {
 		return
 	}
@@ -77,13 +78,24 @@ func (d *deathCheck) send(c *Core, now time.Time) {
 	}
 }
 
-func (d *deathCheck) answered(c *Core, now time.Time) {
+func (d *deathCheck) onAck(c *Core, now time.Time, _ *swim.Message) {
 	d.end(c)
 	c.suspectAnswered(now, d.member)
 	c.answeredUs(d.member)
 }
 
 func (d *deathCheck) end(c *Core) {
-	c.end(&d.ping)
+	c.end(&d.ping, d)
 	detailsOf(d.member).suspicion.check = nil
 }
+
+func (d *deathCheck) onDialed(c *Core, now time.Time, result dialResult) {
+	switch result {
+	case dialOK:
+		d.onAck(c, now, nil)
+	case dialRefused:
+		d.refused = true
+	}
+}
+
+func (d *deathCheck) count(*waits, uint32) {}

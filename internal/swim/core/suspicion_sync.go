@@ -24,9 +24,9 @@ func (c *Core) syncWithSuspect(now time.Time, m *member, repeat bool) {
 	c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint()}, suspectSync{m, repeat})
 }
 
-func (c *Core) syncedWithSuspect(now time.Time, s suspectSync, ok bool) {
+func (s suspectSync) onDialed(c *Core, now time.Time, result dialResult) {
 	c.suspectPulls--
-	if ok && s.repeat && s.member.State() == swim.Suspect {
+	if result == dialOK && s.repeat && s.member.State() == swim.Suspect {
 		c.syncWithSuspect(now, s.member, false)
 	}
 }

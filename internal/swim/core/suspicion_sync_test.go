@@ -12,7 +12,7 @@ import (
 func endSuspectSyncs(s *Core, now time.Time, ok bool) (n int) {
 	for s.suspectPulls > 0 && n < 10 {
 		for id, d := range s.dials {
-			if _, withSuspect := d.asker.(suspectSync); withSuspect {
+			if _, withSuspect := d.handler.(suspectSync); withSuspect {
 				s.Dialed(now, id, ok)
 				n++
 			}
@@ -52,12 +52,13 @@ func TestProbeThatOnlyTCPAnswersFetchesTheRefutationAndProlongsTheNext(t *testin
 	s.startProbe(now, m)
 	p := detailsOf(m).probe
 	accuseAll(s, now, 1)
-	s.streamPinged(now, p, true)
-	s.endUnacked(now, p)
+	p.pingOverStream(s, now)
+	s.Dialed(now, p.stream, true)
+	p.endUnacked(s, now)
 	if s.suspectPulls != 1 {
 		t.Errorf("%d push/pulls, want 1", s.suspectPulls)
 	}
-	if wait := min(s.indirectWait(m), s.ackWait(p)); wait < 900*time.Millisecond {
+	if wait := min(s.indirectWait(m), p.ackWait(s)); wait < 900*time.Millisecond {
 		t.Errorf("the next TCP ping gets %v", wait)
 	}
 }

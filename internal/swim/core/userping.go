@@ -64,8 +64,8 @@ func (c *Core) startPing(now time.Time, wait time.Duration, send func(seq uint32
 	return u.ticket
 }
 
-func (c *Core) endPing(u *userPing, how swim.Completion) {
-	c.end(&u.ping)
+func (u *userPing) end(c *Core, how swim.Completion) {
+	c.end(&u.ping, u)
 	c.pings.pinging--
 	how.Ticket, how.Nacked = u.ticket, u.nacked
 	c.fx.Completed = append(c.fx.Completed, how)
@@ -81,3 +81,22 @@ func (c *Core) Find(name string) *swim.Node {
 
 // maxPings bounds the calls of Ping that are in progress.
 const maxPings = 4096
+
+func (u *userPing) onAck(c *Core, _ time.Time, in *swim.Message) {
+	rtt := in.Received.Sub(u.sent)
+	u.end(c, swim.Completion{OK: true, RTT: rtt, Key: in.Key, Got: string(in.Ack.Got)})
+}
+
+func (u *userPing) onNack(_ *Core, _ time.Time, _ swim.Endpoint) {
+	u.nacked = true // a late ack still counts
+}
+
+func (u *userPing) onSendFailed(c *Core, _ time.Time, _ uint32) {
+	u.end(c, swim.Completion{})
+}
+
+func (u *userPing) onTimer(c *Core, _ time.Time) {
+	u.end(c, swim.Completion{})
+}
+
+func (u *userPing) count(w *waits, _ uint32) { w.pings++ }

@@ -7,6 +7,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/watch"
 )
 
+// heartbeat pings a watched member.
+type heartbeat struct{ *watch.Heartbeat[timerHandler] }
+
 // Watch begins to watch another member that is alive or suspect. The watch is up at first.
 func (c *Core) Watch(now time.Time, name string, p swim.WatchParams) (swim.Watch, error) {
 	m := c.table.Named(name)
@@ -17,39 +20,41 @@ func (c *Core) Watch(now time.Time, name string, p swim.WatchParams) (swim.Watch
 	if err != nil {
 		return nil, err
 	}
-	h := w.Heartbeat()
+	h := heartbeat{w.Heartbeat()}
 	if !h.Timer.Scheduled() {
+		h.Timer.Value = h
 		c.timers.Set(now, &h.Timer, now)
 	}
-	c.runHeartbeat(now, h)
+	h.onTimer(c, now)
 	return w, nil
 }
 
 // Unwatch ends a watch. It must be called only once.
 func (c *Core) Unwatch(watched swim.Watch) {
-	w := watched.(*watch.Watch)
-	if h := w.Heartbeat(); c.heartbeats.Remove(w) {
-		c.awaited.forgetPings(h, len(h.Pings()))
+	w := watched.(*watch.Watch[timerHandler])
+	if c.heartbeats.Remove(w) {
+		h := heartbeat{w.Heartbeat()}
+		h.forgetPings(c, len(h.Pings()))
 		c.timers.Remove(&h.Timer)
 	}
 }
 
-// runHeartbeat sends the ping and takes overdue watches down, and sets the timer.
-func (c *Core) runHeartbeat(now time.Time, h *watch.Heartbeat) {
+// onTimer sends the ping and takes overdue watches down, and sets the timer.
+func (h heartbeat) onTimer(c *Core, now time.Time) {
 	if h.PingIsDue(now, c.heardMembers(now)) {
-		c.pingWatched(now, h)
+		h.send(c, now)
 	}
 	next, wentDown := h.Judge(now, &c.fx.Watches)
 	if wentDown {
-		c.maybeProbeWatched(now, h)
+		h.maybeProbe(c, now)
 	}
 	c.timers.Set(now, &h.Timer, next)
 }
 
-// pingWatched sends a ping without gossip, unless the member is gone.
-func (c *Core) pingWatched(now time.Time, h *watch.Heartbeat) {
+// send sends a ping without gossip, unless the member is gone.
+func (h heartbeat) send(c *Core, now time.Time) {
 	if m := c.table.Named(h.Name()); m != nil && !m.Gone() {
-		c.awaited.forgetPings(h, h.Aim(m.Endpoint()))
+		h.forgetPings(c, h.Aim(m.Endpoint()))
 		seq := c.awaitAck(h)
 		h.Pinged(now, seq)
 		c.sendPing(&m.Record().Node, seq)
@@ -57,17 +62,18 @@ func (c *Core) pingWatched(now time.Time, h *watch.Heartbeat) {
 }
 
 // forgetPings forgets the n oldest pings.
-func (a awaited) forgetPings(h *watch.Heartbeat, n int) {
+func (h heartbeat) forgetPings(c *Core, n int) {
 	for _, p := range h.Pings()[:n] {
-		delete(a, p.Seq)
+		delete(c.awaited, p.Seq)
 	}
 	h.Forget(n)
 }
 
 // watchedGone takes the watches of m down, because m is dead or has left.
 func (c *Core) watchedGone(now time.Time, m *member) {
-	if h := c.heartbeats[m.Name()]; h != nil {
-		c.awaited.forgetPings(h, len(h.Pings()))
+	if beat := c.heartbeats[m.Name()]; beat != nil {
+		h := heartbeat{beat}
+		h.forgetPings(c, len(h.Pings()))
 		h.Gone(now, m.State(), &c.fx.Watches)
 	}
 }
@@ -75,9 +81,9 @@ func (c *Core) watchedGone(now time.Time, m *member) {
 // watchProbers is how many nodes probe a silent member, on average, if all watch it.
 const watchProbers = 8
 
-// maybeProbeWatched probes a silent member, at most once in a ProbeInterval. In a large cluster only some
+// maybeProbe probes a silent member, at most once in a ProbeInterval. In a large cluster only some
 // watchers probe, chosen at random, because all members may be watching.
-func (c *Core) maybeProbeWatched(now time.Time, h *watch.Heartbeat) {
+func (h heartbeat) maybeProbe(c *Core, now time.Time) {
 	if c.p.ProbeInterval <= 0 || c.leaving || !h.MayProbe(now, c.p.ProbeInterval) {
 		return
 	}
@@ -87,3 +93,14 @@ func (c *Core) maybeProbeWatched(now time.Time, h *watch.Heartbeat) {
 		c.startProbe(now, m)
 	}
 }
+
+func (h heartbeat) onAck(c *Core, now time.Time, in *swim.Message) {
+	settled := h.Acked(now, in.Received, in.Ack.SeqNo, &c.fx.Watches)
+	h.forgetPings(c, settled)
+}
+
+func (h heartbeat) onNack(*Core, time.Time, swim.Endpoint) {}
+
+func (h heartbeat) onSendFailed(*Core, time.Time, uint32) {}
+
+func (h heartbeat) count(w *waits, _ uint32) { w.heartbeats++ }

@@ -159,7 +159,7 @@ func TestOneHelperIsFromAThirdZone(t *testing.T) {
 		third := 0
 		for range 300 {
 			p := &probe{member: s.table.Named("m1"), deadline: now.Add(time.Second)}
-			s.askHelpers(now, p)
+			p.askHelpers(s, now)
 			if slices.ContainsFunc(p.helpers, func(h helper) bool { return zoneOf(s, h.member.Name()) == "c" }) {
 				third++
 			}

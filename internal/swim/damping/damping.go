@@ -40,14 +40,14 @@ const (
 	maxFlaps = 1024
 )
 
-// Flap is the penalty of a name.
-type Flap struct {
+// Flap is the penalty of a name. T is the type of the timer's Value, which the core sets.
+type Flap[T any] struct {
 	Name    string
-	penalty float64            // at the time of the last death that counts
-	before  float64            // what penalty was just before that death
-	at      time.Time          // of that death
-	quick   uint32             // the incarnation of that death if only wires have caused the verdict; otherwise 0
-	Timer   deadline.Item[any] // the core schedules it while the member is held
+	penalty float64          // at the time of the last death that counts
+	before  float64          // what penalty was just before that death
+	at      time.Time        // of that death
+	quick   uint32           // the incarnation of that death if only wires have caused the verdict; otherwise 0
+	Timer   deadline.Item[T] // the core schedules it while the member is held
 }
 
 // deathBurst counts the members that have died since a moment, each once.
@@ -58,28 +58,28 @@ type deathBurst struct {
 }
 
 // penaltyAt returns what is left of the penalty.
-func (f *Flap) penaltyAt(now time.Time) float64 {
+func (f *Flap[T]) penaltyAt(now time.Time) float64 {
 	return f.penalty * math.Exp2(-now.Sub(f.at).Seconds()/flapHalfLife.Seconds())
 }
 
 // Penalties holds the penalties that one node has given.
-type Penalties struct {
+type Penalties[T any] struct {
 	p     *swim.Params
-	table *table.Table     // only read
-	flaps map[string]*Flap // by name, for members that died lately
+	table *table.Table        // only read
+	flaps map[string]*Flap[T] // by name, for members that died lately
 	burst deathBurst
 }
 
 // New returns Penalties that hold nothing against any member.
-func New(p *swim.Params, members *table.Table) Penalties {
-	return Penalties{p: p, table: members, flaps: map[string]*Flap{}}
+func New[T any](p *swim.Params, members *table.Table) Penalties[T] {
+	return Penalties[T]{p: p, table: members, flaps: map[string]*Flap[T]{}}
 }
 
 // Of returns the record of a name, or nil if it has no penalty.
-func (d *Penalties) Of(name string) *Flap { return d.flaps[name] }
+func (d *Penalties[T]) Of(name string) *Flap[T] { return d.flaps[name] }
 
 // Penalty returns what is left of the penalty of a name.
-func (d *Penalties) Penalty(now time.Time, name string) float64 {
+func (d *Penalties[T]) Penalty(now time.Time, name string) float64 {
 	if f := d.flaps[name]; f != nil {
 		return f.penaltyAt(now)
 	}
@@ -87,7 +87,7 @@ func (d *Penalties) Penalty(now time.Time, name string) float64 {
 }
 
 // Held returns the names of the members that are held.
-func (d *Penalties) Held() (names []string) {
+func (d *Penalties[T]) Held() (names []string) {
 	for name, f := range d.flaps {
 		if f.Timer.Scheduled() {
 			names = append(names, name)
@@ -97,7 +97,7 @@ func (d *Penalties) Held() (names []string) {
 }
 
 // HeldUntil returns when the hold of a member ends, or zero if it is not held.
-func (d *Penalties) HeldUntil(name string) time.Time {
+func (d *Penalties[T]) HeldUntil(name string) time.Time {
 	if f := d.flaps[name]; f != nil && f.Timer.Scheduled() {
 		return f.Timer.At()
 	}
@@ -108,13 +108,13 @@ func (d *Penalties) HeldUntil(name string) time.Time {
 // will be because this node receives nothing. Then the network has failed between this
 // node and them, and it is more likely that this node was cut off than that all of them
 // flap. In a cluster of two it is always so.
-func (d *Penalties) lostHalf(deaf bool) bool {
+func (d *Penalties[T]) lostHalf(deaf bool) bool {
 	dead := d.table.Count(swim.Dead)
 	return 2*dead >= d.table.Live()+dead || deaf
 }
 
 // excuse takes back the penalty for the last death of every member that is dead now.
-func (d *Penalties) excuse() {
+func (d *Penalties[T]) excuse() {
 	for _, f := range d.flaps {
 		if m := d.table.Named(f.Name); m != nil && m.State() == swim.Dead {
 			f.penalty = f.before
@@ -123,7 +123,7 @@ func (d *Penalties) excuse() {
 }
 
 // Died raises the penalty of a member that has just died, and whose hold has ended. deaf says that this node receives nothing.
-func (d *Penalties) Died(now time.Time, name string, crashed, deaf bool) {
+func (d *Penalties[T]) Died(now time.Time, name string, crashed, deaf bool) {
 	if !d.p.Has(swim.MechDamping) || d.p.FlapHold == 0 {
 		d.Forgive(name)
 		return
@@ -150,8 +150,7 @@ func (d *Penalties) Died(now time.Time, name string, crashed, deaf bool) {
 		if len(d.flaps) >= maxFlaps && !d.forgiveOne(now) {
 			return
 		}
-		f = &Flap{Name: name}
-		f.Timer.Value = f
+		f = &Flap[T]{Name: name}
 		d.flaps[name] = f
 	}
 	f.before = f.penaltyAt(now)
@@ -163,7 +162,7 @@ func (d *Penalties) Died(now time.Time, name string, crashed, deaf bool) {
 
 // QuickVerdict remembers that the death at that incarnation, which Died has just seen, came from signs of a crash,
 // and sooner than any suspicion would have ended.
-func (d *Penalties) QuickVerdict(now time.Time, name string, incarnation uint32) {
+func (d *Penalties[T]) QuickVerdict(now time.Time, name string, incarnation uint32) {
 	if f := d.flaps[name]; f != nil && f.at.Equal(now) {
 		f.quick = incarnation
 	}
@@ -172,7 +171,7 @@ func (d *Penalties) QuickVerdict(now time.Time, name string, incarnation uint32)
 // Returned returns how long the member is held that has just come back at that incarnation. If the same process has
 // returned after a QuickVerdict, the mistake was this library's, and the member has never failed. A new
 // process begins anew, or refutes with swim.SuccessorStep.
-func (d *Penalties) Returned(now time.Time, f *Flap, incarnation uint32) (hold time.Duration) {
+func (d *Penalties[T]) Returned(now time.Time, f *Flap[T], incarnation uint32) (hold time.Duration) {
 	if f.quick != 0 && incarnation > f.quick && incarnation-f.quick < swim.SuccessorStep {
 		f.penalty = f.before
 	}
@@ -181,17 +180,17 @@ func (d *Penalties) Returned(now time.Time, f *Flap, incarnation uint32) (hold t
 }
 
 // HoldAgain returns how much longer a member is held that is suspect at the end of its hold.
-func (d *Penalties) HoldAgain(now time.Time, f *Flap) time.Duration {
+func (d *Penalties[T]) HoldAgain(now time.Time, f *Flap[T]) time.Duration {
 	return max(d.p.FlapHold, d.holdFor(f.penaltyAt(now)))
 }
 
 // Forgive drops the penalty of a name, whose hold must have ended.
-func (d *Penalties) Forgive(name string) { delete(d.flaps, name) }
+func (d *Penalties[T]) Forgive(name string) { delete(d.flaps, name) }
 
 // forgiveOne makes room for another name by dropping the smallest penalty. It returns
 // false if all members with a penalty are held.
-func (d *Penalties) forgiveOne(now time.Time) bool {
-	var least *Flap
+func (d *Penalties[T]) forgiveOne(now time.Time) bool {
+	var least *Flap[T]
 	for _, f := range d.flaps {
 		if f.Timer.Scheduled() {
 			continue
@@ -208,7 +207,7 @@ func (d *Penalties) forgiveOne(now time.Time) bool {
 }
 
 // forgivenBefore orders by penalty. The name breaks a tie, so that the order of a map decides nothing.
-func (f *Flap) forgivenBefore(now time.Time, other *Flap) bool {
+func (f *Flap[T]) forgivenBefore(now time.Time, other *Flap[T]) bool {
 	own, others := f.penaltyAt(now), other.penaltyAt(now)
 	if own == others {
 		return f.Name < other.Name
@@ -218,7 +217,7 @@ func (f *Flap) forgivenBefore(now time.Time, other *Flap) bool {
 
 // holdFor returns how long a member with this penalty is held after its return. The first hold
 // lasts FlapHold, and each further death doubles it.
-func (d *Penalties) holdFor(penalty float64) time.Duration {
+func (d *Penalties[T]) holdFor(penalty float64) time.Duration {
 	if penalty <= flapLimit {
 		return 0
 	}
@@ -227,7 +226,7 @@ func (d *Penalties) holdFor(penalty float64) time.Duration {
 }
 
 // Check adds the invariants that do not hold.
-func (d *Penalties) Check(broken *swim.Violations) {
+func (d *Penalties[T]) Check(broken *swim.Violations) {
 	if len(d.flaps) > maxFlaps {
 		broken.Add("%d names have a penalty", len(d.flaps))
 	}

@@ -12,10 +12,10 @@ import (
 )
 
 // lonePenalties are those of a node that knows only itself.
-func lonePenalties() (Penalties, time.Time) {
+func lonePenalties() (Penalties[any], time.Time) {
 	now, members := time.Unix(1_800_000_000, 0), new(table.Table)
 	members.Insert(&swim.Record{Node: swim.Node{Name: "me"}}, 1, now)
-	return New(backport.New(swim.LAN()), members), now
+	return New[any](backport.New(swim.LAN()), members), now
 }
 
 func TestHoldsGrowAndAreBounded(t *testing.T) {

@@ -25,18 +25,19 @@ const (
 )
 
 // Watch decides from the answers to one heartbeat whether the member is up.
-type Watch struct {
+type Watch[T any] struct {
 	p          swim.WatchParams
 	deviations float64 // at which p.Phi is reached
-	beat       *Heartbeat
+	beat       *Heartbeat[T]
 	up         bool
 }
 
 // Heartbeat is the pings that all watches of one member share. It holds a name and not a
-// member, because the member may be reaped and return.
-type Heartbeat struct {
+// member, because the member may be reaped and return. T is the type of the timer's Value, which
+// the core sets.
+type Heartbeat[T any] struct {
 	to       swim.Endpoint
-	watches  []*Watch
+	watches  []*Watch[T]
 	floor    time.Duration // the shortest interval that the size of the cluster allows
 	interval time.Duration // the shortest of all watches
 	pings    []Ping        // without an answer, oldest first
@@ -46,7 +47,7 @@ type Heartbeat struct {
 	probed   time.Time     // see MayProbe
 	gaps     gaps
 	rtts     samples[time.Duration]
-	Timer    deadline.Item[any] // the next ping or deadline; the core keeps it set
+	Timer    deadline.Item[T] // the next ping or deadline; the core keeps it set
 }
 
 type Ping struct {
@@ -55,33 +56,32 @@ type Ping struct {
 }
 
 // Heartbeats holds the heartbeats of one node, by the name of the watched member.
-type Heartbeats map[string]*Heartbeat
+type Heartbeats[T any] map[string]*Heartbeat[T]
 
 // Add begins a watch of the member at to. The watch is up at first.
-func (all *Heartbeats) Add(now time.Time, to swim.Endpoint, p swim.WatchParams) (*Watch, error) {
+func (all *Heartbeats[T]) Add(now time.Time, to swim.Endpoint, p swim.WatchParams) (*Watch[T], error) {
 	h := (*all)[to.Name]
 	switch {
 	case h == nil && len(*all) == maxWatched, h != nil && len(h.watches) == maxWatches:
 		return nil, swim.ErrTooManyWatches
 	case h == nil:
 		// The first ping waits, so that starting and stopping watches adds no pings.
-		h = &Heartbeat{to: to, pinged: now, answered: now}
-		h.Timer.Value = h
+		h = &Heartbeat[T]{to: to, pinged: now, answered: now}
 		if *all == nil {
-			*all = Heartbeats{}
+			*all = Heartbeats[T]{}
 		}
 		(*all)[to.Name] = h
 	}
-	w := &Watch{p: p, deviations: deviationsFor(p.Phi), beat: h, up: true}
+	w := &Watch[T]{p: p, deviations: deviationsFor(p.Phi), beat: h, up: true}
 	h.watches = append(h.watches, w)
 	return w, nil
 }
 
 // Remove ends w, and reports whether its heartbeat ends with it.
-func (all Heartbeats) Remove(w *Watch) (last bool) {
+func (all Heartbeats[T]) Remove(w *Watch[T]) (last bool) {
 	h := w.beat
 	w.up = false
-	h.watches = slices.DeleteFunc(h.watches, func(other *Watch) bool { return other == w })
+	h.watches = slices.DeleteFunc(h.watches, func(other *Watch[T]) bool { return other == w })
 	last = len(h.watches) == 0
 	if last {
 		delete(all, h.to.Name)
@@ -90,17 +90,17 @@ func (all Heartbeats) Remove(w *Watch) (last bool) {
 }
 
 // Name returns the name of the watched member.
-func (h *Heartbeat) Name() string { return h.to.Name }
+func (h *Heartbeat[T]) Name() string { return h.to.Name }
 
 // Pings returns the pings without an answer, the oldest first.
-func (h *Heartbeat) Pings() []Ping { return h.pings }
+func (h *Heartbeat[T]) Pings() []Ping { return h.pings }
 
 // Forget forgets the n oldest pings.
-func (h *Heartbeat) Forget(n int) { h.pings = slices.Delete(h.pings, 0, n) }
+func (h *Heartbeat[T]) Forget(n int) { h.pings = slices.Delete(h.pings, 0, n) }
 
 // PingIsDue reports whether the interval has passed, and then begins the next. members is how many members
 // are heard. Judge must follow.
-func (h *Heartbeat) PingIsDue(now time.Time, members int) (due bool) {
+func (h *Heartbeat[T]) PingIsDue(now time.Time, members int) (due bool) {
 	h.excused = now.Sub(h.answered) - h.silence(now)
 	h.pace(now, members)
 	due = now.Sub(h.pinged) >= h.interval
@@ -111,7 +111,7 @@ func (h *Heartbeat) PingIsDue(now time.Time, members int) (due bool) {
 }
 
 // Aim says where the next ping goes, and returns how many pings must be forgotten first.
-func (h *Heartbeat) Aim(to swim.Endpoint) (forget int) {
+func (h *Heartbeat[T]) Aim(to swim.Endpoint) (forget int) {
 	if to != h.to { // another path
 		h.to, h.gaps, h.rtts = to, gaps{}, samples[time.Duration]{}
 		return len(h.pings)
@@ -120,10 +120,10 @@ func (h *Heartbeat) Aim(to swim.Endpoint) (forget int) {
 }
 
 // Pinged notes a ping.
-func (h *Heartbeat) Pinged(now time.Time, seq uint32) { h.pings = append(h.pings, Ping{seq, now}) }
+func (h *Heartbeat[T]) Pinged(now time.Time, seq uint32) { h.pings = append(h.pings, Ping{seq, now}) }
 
 // Judge takes the overdue watches down, and appends these changes. next is the time for Timer.
-func (h *Heartbeat) Judge(now time.Time, changes *[]swim.WatchChange) (next time.Time, wentDown bool) {
+func (h *Heartbeat[T]) Judge(now time.Time, changes *[]swim.WatchChange) (next time.Time, wentDown bool) {
 	next = h.pinged.Add(h.interval)
 	for _, w := range h.watches {
 		if !w.up {
@@ -141,7 +141,7 @@ func (h *Heartbeat) Judge(now time.Time, changes *[]swim.WatchChange) (next time
 }
 
 // Acked takes the watches up, and appends these changes. It returns how many pings must be forgotten.
-func (h *Heartbeat) Acked(now, received time.Time, seq uint32, changes *[]swim.WatchChange) (forget int) {
+func (h *Heartbeat[T]) Acked(now, received time.Time, seq uint32, changes *[]swim.WatchChange) (forget int) {
 	i := slices.IndexFunc(h.pings, func(p Ping) bool { return p.Seq == seq })
 	if !h.answered.After(h.pinged) { // one sample a ping, because acks come in a burst after a pause
 		h.rtts.add(max(0, received.Sub(h.pings[i].sent)))
@@ -155,14 +155,14 @@ func (h *Heartbeat) Acked(now, received time.Time, seq uint32, changes *[]swim.W
 }
 
 // Gone takes the watches down, because the member is dead or has left, and appends these changes.
-func (h *Heartbeat) Gone(now time.Time, state swim.State, changes *[]swim.WatchChange) {
+func (h *Heartbeat[T]) Gone(now time.Time, state swim.State, changes *[]swim.WatchChange) {
 	for _, w := range h.watches {
 		w.set(now, false, state.String(), changes)
 	}
 }
 
 // MayProbe reports whether the silence of the member may cause a probe now, which it may once in that pause.
-func (h *Heartbeat) MayProbe(now time.Time, pause time.Duration) (may bool) {
+func (h *Heartbeat[T]) MayProbe(now time.Time, pause time.Duration) (may bool) {
 	may = now.Sub(h.probed) >= pause
 	if may {
 		h.probed = now
@@ -171,24 +171,24 @@ func (h *Heartbeat) MayProbe(now time.Time, pause time.Duration) (may bool) {
 }
 
 // Check adds the invariants that do not hold. gone says that the member is dead, has left or is not known.
-func (h *Heartbeat) Check(gone bool, broken *swim.Violations) {
+func (h *Heartbeat[T]) Check(gone bool, broken *swim.Violations) {
 	if !h.Timer.Scheduled() || len(h.watches) == 0 || len(h.pings) > watchPings {
 		broken.Add("the heartbeat of %q has no deadline, no watch or too many pings", h.Name())
 	}
-	if gone && slices.ContainsFunc(h.watches, (*Watch).Up) {
+	if gone && slices.ContainsFunc(h.watches, (*Watch[T]).Up) {
 		broken.Add("%q is gone, and its watch is up", h.Name())
 	}
 }
 
 // silence returns how long the member has been silent. The time by which the timer is overdue
 // does not count, because this process did not run and sent no ping.
-func (h *Heartbeat) silence(now time.Time) time.Duration {
+func (h *Heartbeat[T]) silence(now time.Time) time.Duration {
 	return max(0, min(now.Sub(h.answered), h.Timer.At().Sub(h.answered))-h.excused)
 }
 
 // pace sets the interval. If the interval becomes shorter, the silence shrinks in proportion,
 // because the member has missed only the pings that were sent.
-func (h *Heartbeat) pace(now time.Time, members int) {
+func (h *Heartbeat[T]) pace(now time.Time, members int) {
 	old := h.interval
 	h.floor = time.Duration(members) * intervalPerMember
 	h.interval = h.watches[0].interval()
@@ -202,9 +202,9 @@ func (h *Heartbeat) pace(now time.Time, members int) {
 }
 
 // Heartbeat returns the pings that w shares with the other watches of its member.
-func (w *Watch) Heartbeat() *Heartbeat { return w.beat }
+func (w *Watch[T]) Heartbeat() *Heartbeat[T] { return w.beat }
 
-func (w *Watch) set(now time.Time, up bool, by string, changes *[]swim.WatchChange) {
+func (w *Watch[T]) set(now time.Time, up bool, by string, changes *[]swim.WatchChange) {
 	if w.up == up {
 		return
 	}
@@ -215,19 +215,19 @@ func (w *Watch) set(now time.Time, up bool, by string, changes *[]swim.WatchChan
 	}})
 }
 
-func (w *Watch) interval() time.Duration {
+func (w *Watch[T]) interval() time.Duration {
 	return max(cmp.Or(w.p.Interval, defaultWatchInterval), w.beat.floor)
 }
 
 // expected returns the silence that phi takes for usual, and its deviation, in nanoseconds.
-func (w *Watch) expected() (mean, deviation float64) {
+func (w *Watch[T]) expected() (mean, deviation float64) {
 	mean, deviation = w.beat.gaps.distribution()
 	unit := float64(w.interval())
 	return mean*unit + float64(cmp.Or(w.p.Pause, 3*w.interval())), deviation * unit
 }
 
 // limit returns the silence after which w goes down, and which detector says so.
-func (w *Watch) limit() (limit time.Duration, by string) {
+func (w *Watch[T]) limit() (limit time.Duration, by string) {
 	timeout := max(cmp.Or(w.p.Timeout, 10*w.interval()+w.p.Pause), 3*w.interval())
 	if w.p.Phi > 0 {
 		mean, deviation := w.expected()
@@ -239,22 +239,22 @@ func (w *Watch) limit() (limit time.Duration, by string) {
 	return timeout, "timeout"
 }
 
-func (w *Watch) phi(silence time.Duration) float64 {
+func (w *Watch[T]) phi(silence time.Duration) float64 {
 	mean, deviation := w.expected()
 	return phiAt((float64(silence) - mean) / deviation)
 }
 
 // Up reports whether the member answers.
-func (w *Watch) Up() bool { return w.up }
+func (w *Watch[T]) Up() bool { return w.up }
 
 // Phi returns the level of the present silence.
-func (w *Watch) Phi(now time.Time) float64 { return w.phi(w.beat.silence(now)) }
+func (w *Watch[T]) Phi(now time.Time) float64 { return w.phi(w.beat.silence(now)) }
 
 // RTTs returns a copy of the last round trip times.
-func (w *Watch) RTTs() []time.Duration { return slices.Clone(w.beat.rtts.values) }
+func (w *Watch[T]) RTTs() []time.Duration { return slices.Clone(w.beat.rtts.values) }
 
 // Node returns the name of the watched member.
-func (w *Watch) Node() string { return w.beat.to.Name }
+func (w *Watch[T]) Node() string { return w.beat.to.Name }
 
 // Silent returns how long the member has not answered, without the time in which this node itself was at fault.
-func (w *Watch) Silent(now time.Time) time.Duration { return w.beat.silence(now) }
+func (w *Watch[T]) Silent(now time.Time) time.Duration { return w.beat.silence(now) }
