@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A broken wire raises an alarm: this node looks at the member again and again, with pauses that
+// A broken wire starts a crash check: this node checks the member again and again, with pauses that
 // double. If the member's port refuses a stream, or an ack timeout passes in silence, this node is
 // a witness. It accuses the member, and tells its own neighbours directly, because they had wires
 // to the member too. A witness that knows of a second one declares the member dead:
@@ -24,16 +24,16 @@ import (
 // down too, or that a proxy accepts its streams. A process that is frozen or cut off breaks no wire.
 //
 // Only witnesses decide this early. The other members hear an ordinary accusation and an ordinary
-// verdict, and take their last look. Any sign of life ends an alarm. An update of metadata is
+// verdict, and run their final probe. Any sign of life ends a crash check. An update of metadata is
 // no sign of life, because gossip may bring it after the crash: see brokenWireCounts.
 
 const (
-	// maxAlarms is how many alarms a node has at the same time. A node that finds this many
+	// maxCrashChecks is how many crash checks a node has at the same time. A node that finds this many
 	// neighbours gone is probably cut off itself. When a fifth of 1,000 members crash, some
-	// survivor needs more than 8 alarms once in 100 times.
-	maxAlarms = 16
+	// survivor needs more than 8 crash checks once in 100 times.
+	maxCrashChecks = 16
 
-	// Alarms declare at most one in crashShare members dead within crashIntervals ProbeIntervals, or two
+	// Crash checks declare at most one in crashShare members dead within crashIntervals ProbeIntervals, or two
 	// members in a small cluster. If more fail together, a firewall may reject a whole zone. Then
 	// suspicions take their ordinary time.
 	crashShare     = 4
@@ -45,33 +45,33 @@ const (
 	falseAlarmTime = 10 * time.Minute
 )
 
-// alarm is a look at a member that may have crashed.
-type alarm struct {
+// crashCheck is a final probe at a member that may have crashed.
+type crashCheck struct {
 	acksOnly
-	look
-	incarnation uint32    // the member's when the alarm began; the accusation names it
-	broken      bool      // a wire to the member broke; false if testify raised the alarm
-	resumed     bool      // resumeAlarm has raised this alarm
-	paused      bool      // see restartAlarms
+	livenessCheck
+	incarnation uint32    // the member's when the crash check began; the accusation names it
+	broken      bool      // a wire to the member broke; false if testify started the crash check
+	resumed     bool      // resumeCrashCheck has started this crash check
+	paused      bool      // see restartCrashChecks
 	witness     bool      // this node has accused the member
 	refusals    int       // streams that were refused
 	tried       time.Time // when the last ping was sent
 }
 
-// alarms holds the alarms of a node, and what bounds them.
-type alarms struct {
-	active          []*alarm
+// crashChecks holds the crash checks of a node, and what bounds them.
+type crashChecks struct {
+	active          []*crashCheck
 	falseAt         [maxFalseAlarms]time.Time // the last false alarms, the oldest first
 	crashed         map[string]bool           // members that have crashed since crashesFrom
 	crashesFrom     time.Time
-	noVerdictsUntil time.Time // until then alarms declare nobody dead
+	noVerdictsUntil time.Time // until then crash checks declare nobody dead
 
 	// The last accusation by a witness: see tellVerdict.
 	askedAbout *member
 	askedAt    time.Time
 }
 
-func (all *alarms) about(m *member) *alarm {
+func (all *crashChecks) about(m *member) *crashCheck {
 	for _, a := range all.active {
 		if a.member == m {
 			return a
@@ -80,45 +80,45 @@ func (all *alarms) about(m *member) *alarm {
 	return nil
 }
 
-// raiseAlarm begins to look at m, which is alive or suspect.
-func (c *Core) raiseAlarm(now time.Time, m *member, broken bool) {
-	if a := c.alarms.about(m); a != nil {
+// startCrashCheck begins to check m, which is alive or suspect.
+func (c *Core) startCrashCheck(now time.Time, m *member, broken bool) {
+	if a := c.crashChecks.about(m); a != nil {
 		a.broken = a.broken || broken
 		return
 	}
-	if detailsOf(m).departure != nil || len(c.alarms.active) == maxAlarms {
+	if detailsOf(m).leaveCheck != nil || len(c.crashChecks.active) == maxCrashChecks {
 		return
 	}
 	if broken {
 		c.note(now, m, swim.Evidence{Kind: swim.EvidenceWireBroken})
 	}
-	a := &alarm{incarnation: m.Incarnation(), broken: broken, tried: now}
-	c.alarms.active = append(c.alarms.active, a)
+	a := &crashCheck{incarnation: m.Incarnation(), broken: broken, tried: now}
+	c.crashChecks.active = append(c.crashChecks.active, a)
 	a.start(c, now, m, a, broken)
 	a.schedule(c, now)
 }
 
 // brokenWireCounts reports whether a broken wire to m still counts when an update brings this incarnation of m. The wire
-// counts during the alarm and for AlarmTime after the verdict, if metadata changes can explain the higher incarnation.
+// counts during the crash check and for AlarmTime after the verdict, if metadata changes can explain the higher incarnation.
 // An incarnation that is CallOutStep or more ahead comes from a call-out or a new process, and shows that m lives.
 func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bool {
 	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.CallOutStep {
 		return false
 	}
-	if a := c.alarms.about(m); a != nil && a.broken {
+	if a := c.crashChecks.about(m); a != nil && a.broken {
 		return true
 	}
 	return detailsOf(m).wireBroke && c.table.StateAge(now, m) < c.p.AlarmTime()
 }
 
-// resumeAlarm raises an alarm about the new incarnation of m. The evidence against the old one does not count,
+// resumeCrashCheck starts a crash check about the new incarnation of m. The evidence against the old one does not count,
 // because the update may come from a new process.
-func (c *Core) resumeAlarm(now time.Time, m *member) {
+func (c *Core) resumeCrashCheck(now time.Time, m *member) {
 	if !c.mayAsk(now, m) {
 		return
 	}
-	c.raiseAlarm(now, m, false)
-	if a := c.alarms.about(m); a != nil {
+	c.startCrashCheck(now, m, false)
+	if a := c.crashChecks.about(m); a != nil {
 		a.broken, a.resumed = true, true
 	}
 }
@@ -134,7 +134,7 @@ func (c *Core) hurryMetaChange(now time.Time, m *member) {
 }
 
 // schedule sets the time of the next ping. One is sent when a verdict becomes possible.
-func (a *alarm) schedule(c *Core, now time.Time) {
+func (a *crashCheck) schedule(c *Core, now time.Time) {
 	next := a.tried.Add(min(max(a.tried.Sub(a.began), a.earlyStream(c), time.Microsecond), 2*a.timeout))
 	due, _ := a.verdictDue(&c.p)
 	for _, at := range []time.Time{due, due.Add(a.timeout), a.began.Add(c.p.AlarmTime())} {
@@ -148,10 +148,10 @@ func (a *alarm) schedule(c *Core, now time.Time) {
 // witnessesNeeded returns how many witnesses a verdict takes: two, or one in a cluster of two.
 func (c *Core) witnessesNeeded() int { return min(2, c.table.Live()-1) }
 
-// verdictDue returns from when on the alarm may declare the member dead. ok is false while
+// verdictDue returns from when on the crash check may declare the member dead. ok is false while
 // witnesses are missing. The last of them must have been known for long enough that the member
 // can call out: see countBrokenWire.
-func (a *alarm) verdictDue(p *swim.Params) (due time.Time, ok bool) {
+func (a *crashCheck) verdictDue(p *swim.Params) (due time.Time, ok bool) {
 	sp := detailsOf(a.member).suspicion
 	if !a.witness || sp == nil || sp.witnessedAt.IsZero() {
 		return time.Time{}, false
@@ -159,15 +159,15 @@ func (a *alarm) verdictDue(p *swim.Params) (due time.Time, ok bool) {
 	return swim.MaxTime(a.began.Add(max(a.timeout, p.RestartTolerance)), sp.witnessedAt.Add(a.timeout*3/4)), true
 }
 
-// onTimer makes this node a witness or ends the alarm if the member has been silent for long enough. While
-// the alarm lasts, it pings the member again.
-func (a *alarm) onTimer(c *Core, now time.Time) {
+// onTimer makes this node a witness or ends the crash check if the member has been silent for long enough. While
+// the crash check lasts, it pings the member again.
+func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
-	silenceMisleads := a.paused || c.health.Starved() || c.alarms.wiresAreReset(now)
+	silenceMisleads := a.paused || c.health.Starved() || c.crashChecks.wiresAreReset(now)
 	silenceCounts := a.refusals > 0 || !silenceMisleads
 	if silent >= max(c.p.AlarmTime(), 4*a.timeout) || c.health.WaitsToHear(now) {
 		if !silenceCounts || !a.declareCrashed(c, now) {
-			c.endAlarm(a.member)
+			c.endCrashCheck(a.member)
 		}
 		return
 	}
@@ -186,8 +186,8 @@ func (a *alarm) onTimer(c *Core, now time.Time) {
 }
 
 // testify makes this node a witness, unless it is one. The member's wires have gone with it. So this node also
-// looks at its new neighbour, because all other neighbours of that member may have crashed together.
-func (a *alarm) testify(c *Core, now time.Time) {
+// checks its new neighbour, because all other neighbours of that member may have crashed together.
+func (a *crashCheck) testify(c *Core, now time.Time) {
 	if a.witness {
 		return
 	}
@@ -201,18 +201,18 @@ func (a *alarm) testify(c *Core, now time.Time) {
 	}
 	if c.p.Has(swim.MechLookAround) {
 		for _, next := range beyond {
-			c.raiseAlarm(now, next, false)
+			c.startCrashCheck(now, next, false)
 		}
 	}
 }
 
 // survivingNeighbours returns the neighbours that this node would have without the members that
-// its alarms have accused. near are its neighbours already; beyond would take the empty places.
+// its crash checks have accused. near are its neighbours already; beyond would take the empty places.
 func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 	for _, direction := range []int{following, preceding} {
 		found := 0
-		for i, m := range c.neighbours(nil, now, direction, c.p.Wires+maxAlarms) {
-			a := c.alarms.about(m)
+		for i, m := range c.neighbours(nil, now, direction, c.p.Wires+maxCrashChecks) {
+			a := c.crashChecks.about(m)
 			accused := a != nil && a.witness
 			if accused || found == c.p.Wires {
 				continue
@@ -237,17 +237,17 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	}
 	sp.witnesses = append(sp.witnesses, from)
 	c.markWitness(now, m, from)
-	c.shortenLastLook(now, sp)
+	c.shortenFinalProbe(now, sp)
 	if sp.witnessedAt.IsZero() && len(sp.witnesses) >= c.witnessesNeeded() {
 		sp.witnessedAt = now
 	}
-	a := c.alarms.about(m)
+	a := c.crashChecks.about(m)
 	if a != nil {
 		a.schedule(c, now)
 	}
 	// Without a broken wire of its own, this node may depend on another's verdict: see declareCrashed.
-	if (a == nil || !a.broken) && len(sp.witnesses) == 1 && sp.look == nil && sp.mayLook(&c.p) {
-		sp.askVerdictAt = now.Add(max(c.lookTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
+	if (a == nil || !a.broken) && len(sp.witnesses) == 1 && sp.finalProbe == nil && sp.allowsFinalProbe(&c.p) {
+		sp.askVerdictAt = now.Add(max(c.finalProbeTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
 		c.awaitEnd(now, m)
 	}
 }
@@ -277,15 +277,15 @@ const verdictAsked = 2
 
 // tellVerdict adds a verdict to an ack if the packet of the ping has asked for one.
 func (c *Core) tellVerdict(now time.Time, to *member) {
-	m := c.alarms.askedAbout
-	c.alarms.askedAbout = nil
-	if m != nil && c.alarms.askedAt.Equal(now) && m.State() == swim.Dead {
+	m := c.crashChecks.askedAbout
+	c.crashChecks.askedAbout = nil
+	if m != nil && c.crashChecks.askedAt.Equal(now) && m.State() == swim.Dead {
 		c.attachOrSend(to, appendDead(c.fx.Buf, m, c.p.Name))
 	}
 }
 
-// declareCrashed declares the member dead if the alarm may, and reports whether it did.
-func (a *alarm) declareCrashed(c *Core, now time.Time) bool {
+// declareCrashed declares the member dead if the crash check may, and reports whether it did.
+func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
 	if due, ok := a.verdictDue(&c.p); !ok || now.Before(due) || c.health.WaitsToHear(now) || c.tooManyCrashes(now, a.member) {
 		return false
 	}
@@ -297,22 +297,22 @@ func (a *alarm) declareCrashed(c *Core, now time.Time) bool {
 	return true
 }
 
-// tooManyCrashes reports whether more members seem to crash together than alarms may declare dead.
+// tooManyCrashes reports whether more members seem to crash together than crash checks may declare dead.
 // The suspect m counts once, however often it has crashed.
 func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
-	all, recent := &c.alarms, c.alarms.recentCrashes(&c.p, now)
+	all, recent := &c.crashChecks, c.crashChecks.recentCrashes(&c.p, now)
 	failing := c.table.Count(swim.Suspect) + len(recent)
 	if recent[m.Name()] {
 		failing--
 	}
-	if now.After(all.noVerdictsUntil) && (len(all.active) == maxAlarms || failing > max(2, c.table.Len()/crashShare)) {
+	if now.After(all.noVerdictsUntil) && (len(all.active) == maxCrashChecks || failing > max(2, c.table.Len()/crashShare)) {
 		all.noVerdictsUntil = now.Add(crashIntervals * c.p.ProbeInterval)
 		c.trace(swim.TraceEvent{Kind: swim.TraceManyCrashes, N: failing})
 	}
 	return !now.After(all.noVerdictsUntil)
 }
 
-func (all *alarms) recentCrashes(p *swim.Params, now time.Time) map[string]bool {
+func (all *crashChecks) recentCrashes(p *swim.Params, now time.Time) map[string]bool {
 	if now.Sub(all.crashesFrom) > crashIntervals*p.ProbeInterval {
 		return nil
 	}
@@ -321,14 +321,14 @@ func (all *alarms) recentCrashes(p *swim.Params, now time.Time) map[string]bool 
 
 // reportCrash counts and explains the crash of m, which is about to be declared dead.
 func (c *Core) reportCrash(now time.Time, m *member) {
-	if c.alarms.recentCrashes(&c.p, now) == nil {
-		c.alarms.crashed, c.alarms.crashesFrom = map[string]bool{}, now
+	if c.crashChecks.recentCrashes(&c.p, now) == nil {
+		c.crashChecks.crashed, c.crashChecks.crashesFrom = map[string]bool{}, now
 	}
-	c.alarms.crashed[m.Name()] = true
+	c.crashChecks.crashed[m.Name()] = true
 	sp := detailsOf(m).suspicion
 	seen := len(sp.witnesses)
 	if !slices.Contains(sp.witnesses, c.p.Name) {
-		seen++ // in its last look
+		seen++ // in its final probe
 	}
 	evidence, trace := swim.EvidenceVanished, swim.TraceVanished
 	if sp.refused {
@@ -338,18 +338,18 @@ func (c *Core) reportCrash(now time.Time, m *member) {
 	c.trace(swim.TraceEvent{Kind: trace, Node: m.Name(), N: seen})
 }
 
-// signOfLife ends the alarm about m, because m has sent a ping or answered a probe. At the
-// beginning of the alarm that does not count: the packet may be older than the crash.
+// signOfLife ends the crash check about m, because m has sent a ping or answered a probe. At the
+// beginning of the crash check that does not count: the packet may be older than the crash.
 func (c *Core) signOfLife(now time.Time, m *member) {
-	if a := c.alarms.about(m); a != nil && now.Sub(a.began) > a.timeout/2 {
+	if a := c.crashChecks.about(m); a != nil && now.Sub(a.began) > a.timeout/2 {
 		a.onAck(c, now, nil)
 	}
 }
 
-// onAck ends an alarm because the member lives. The alarm does not count as false after a refusal,
+// onAck ends a crash check because the member lives. The crash check does not count as false after a refusal,
 // a pause, or if it was resumed, because then a new process has probably started.
-func (a *alarm) onAck(c *Core, now time.Time, _ *swim.Message) {
-	c.endAlarm(a.member)
+func (a *crashCheck) onAck(c *Core, now time.Time, _ *swim.Message) {
+	c.endCrashCheck(a.member)
 	if !a.broken {
 		return
 	}
@@ -357,34 +357,34 @@ func (a *alarm) onAck(c *Core, now time.Time, _ *swim.Message) {
 	if a.refusals > 0 || a.resumed || a.paused {
 		return
 	}
-	at := c.alarms.falseAt[:]
+	at := c.crashChecks.falseAt[:]
 	at[copy(at, at[1:])] = now
 	c.trace(swim.TraceEvent{Kind: swim.TraceFalseAlarm, Node: a.member.Name()})
-	if c.alarms.wiresAreReset(now) {
+	if c.crashChecks.wiresAreReset(now) {
 		c.trace(swim.TraceEvent{Kind: swim.TraceWiresReset})
 	}
 }
 
 // wiresAreReset reports whether there have been too many false alarms lately.
-func (all *alarms) wiresAreReset(now time.Time) bool {
+func (all *crashChecks) wiresAreReset(now time.Time) bool {
 	return now.Sub(all.falseAt[0]) < falseAlarmTime
 }
 
-// endAlarm ends the alarm about m, if there is one. A suspicion that it has caused goes on.
-func (c *Core) endAlarm(m *member) {
-	if a := c.alarms.about(m); a != nil {
+// endCrashCheck ends the crash check about m, if there is one. A suspicion that it has caused goes on.
+func (c *Core) endCrashCheck(m *member) {
+	if a := c.crashChecks.about(m); a != nil {
 		c.end(&a.ping, a)
-		c.alarms.active = slices.DeleteFunc(c.alarms.active, func(other *alarm) bool { return other == a })
+		c.crashChecks.active = slices.DeleteFunc(c.crashChecks.active, func(other *crashCheck) bool { return other == a })
 	}
 }
 
-// restartAlarms follows a pause of this process. Without alarms, a crash that makes all members busy would wait for the
+// restartCrashChecks follows a pause of this process. Without crash checks, a crash that makes all members busy would wait for the
 // suspicion timeout. But only refusals after the pause count towards a verdict, because a new process may have started, and
-// whatever has paused this process may keep the member silent. An alarm that has accused nobody ends with its second pause.
-func (c *Core) restartAlarms(now time.Time) {
-	for _, a := range slices.Clone(c.alarms.active) {
+// whatever has paused this process may keep the member silent. A crash check that has accused nobody ends with its second pause.
+func (c *Core) restartCrashChecks(now time.Time) {
+	for _, a := range slices.Clone(c.crashChecks.active) {
 		if a.paused && !a.witness {
-			c.endAlarm(a.member)
+			c.endCrashCheck(a.member)
 			continue
 		}
 		c.end(&a.ping, a)
@@ -394,14 +394,14 @@ func (c *Core) restartAlarms(now time.Time) {
 	}
 }
 
-func (c *Core) endAlarms() {
-	for len(c.alarms.active) > 0 {
-		c.endAlarm(c.alarms.active[0].member)
+func (c *Core) endCrashChecks() {
+	for len(c.crashChecks.active) > 0 {
+		c.endCrashCheck(c.crashChecks.active[0].member)
 	}
 }
 
-// onDialed ends the alarm if the member has answered. A refusal is evidence of the crash.
-func (a *alarm) onDialed(c *Core, now time.Time, result dialResult) {
+// onDialed ends the crash check if the member has answered. A refusal is evidence of the crash.
+func (a *crashCheck) onDialed(c *Core, now time.Time, result dialResult) {
 	switch result {
 	case dialOK:
 		a.onAck(c, now, nil)
@@ -419,4 +419,4 @@ func (a *alarm) onDialed(c *Core, now time.Time, result dialResult) {
 	}
 }
 
-func (a *alarm) count(*waits, uint32) {}
+func (a *crashCheck) count(*waits, uint32) {}

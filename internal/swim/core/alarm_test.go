@@ -33,22 +33,22 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 	} {
 		b := newLoadBench(t, 8, 0, nil)
 		m := b.table.Named("m1")
-		b.raiseAlarm(b.now, m, true)
+		b.startCrashCheck(b.now, m, true)
 		a := b.record(1, tt.incarnation, 8)
 		a.Vsn = a.Vsn[:tt.vsn]
 		b.handleAlive(b.now, a)
-		if b.alarms.about(m) != nil != tt.want {
+		if b.crashChecks.about(m) != nil != tt.want {
 			t.Errorf("%s: the alarm goes on: %v", name, !tt.want)
 		}
 	}
 }
 
-// A node that only looks at a new neighbour cannot declare it dead. If gossip misses that node, it must ask.
+// A node that only checks a new neighbour cannot declare it dead. If gossip misses that node, it must ask.
 func TestNodeWithoutABrokenWireAsksForTheVerdict(t *testing.T) {
 	for _, broken := range []bool{false, true} {
 		b := newLoadBench(t, 8, 0, nil)
 		m := b.table.Named("m1")
-		b.raiseAlarm(b.now, m, broken)
+		b.startCrashCheck(b.now, m, broken)
 		b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
 		if asks := !detailsOf(m).suspicion.askVerdictAt.IsZero(); asks == broken {
 			t.Errorf("broken wire: %v, plans to ask: %v", broken, asks)
@@ -60,7 +60,7 @@ func TestVerdictAnswersOnlyThePacketThatAsked(t *testing.T) {
 	for delay, want := range map[time.Duration]int{0: 1, time.Millisecond: 0} {
 		v, verdicts := gossipingViewer(3), 0
 		v.lose("m1", swim.Dead)
-		v.alarms.askedAbout, v.alarms.askedAt = v.table.Named("m1"), v.now.Add(-delay)
+		v.crashChecks.askedAbout, v.crashChecks.askedAt = v.table.Named("m1"), v.now.Add(-delay)
 		for range 2 {
 			verdicts += len(v.pingFrom("m2", wire.Ping{SeqNo: 1}).Msgs) - 1
 		}

@@ -271,7 +271,7 @@ func TestSlowSuspectsStopNoPushPull(t *testing.T) {
 		s.handleAlive(now, liar)
 		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: liar.Node, From: []byte("x")})
 		m := s.table.Find(liar.Node)
-		detailsOf(m).suspicion.look.onAck(s, now, nil)
+		detailsOf(m).suspicion.finalProbe.onAck(s, now, nil)
 		s.startAnew(now, m, now)
 	}
 	if len(s.dials) != maxSuspectPulls {
@@ -301,13 +301,13 @@ func TestMemberThatHasStayedIsAskedAboutItsLeaveMessage(t *testing.T) {
 	s.setUnheard(m, true)
 	now = now.Add(time.Minute)
 	s.hearLeave(now, m, 1, netip.AddrPort{})
-	detailsOf(m).departure.onTimer(s, now)
+	detailsOf(m).leaveCheck.onTimer(s, now)
 	if countSent(s, wire.TypeDead, "n1") == 0 {
 		t.Error("the member is not asked")
 	}
 }
 
-// Without a limit, each verdict of a higher incarnation would begin another last look.
+// Without a limit, each verdict of a higher incarnation would begin another final probe.
 func TestVerdictsCauseFewPings(t *testing.T) {
 	c, now := crowdedCore(8, nil)
 	c.Collect(new(swim.Effects))

@@ -38,9 +38,9 @@ type checker struct {
 	waits  waits
 	broken swim.Violations
 
-	// Numbers of members: suspect, being probed, with a last look, and hidden from users.
-	suspicions, deathChecks, probed, looks, hidden int
-	departures, formers                            int // members that leave, and names that have moved
+	// Numbers of members: suspect, being probed, with a final probe, and hidden from users.
+	suspicions, deathChecks, probed, finalProbes, hidden int
+	leaveChecks, oldAddressChecks                        int // members that leave, and names that have moved
 }
 
 // self checks what the core believes about its own node.
@@ -80,14 +80,14 @@ func (k *checker) members() {
 		if r.hidden && (!c.isLossy(m) || !c.damping.HeldUntil(n.Name).IsZero()) {
 			k.hidden++
 		}
-		if r.departure != nil {
-			k.departures++
+		if r.leaveCheck != nil {
+			k.leaveChecks++
 			if m.Gone() {
 				k.broken.Add("%q is gone and about to leave", n.Name)
 			}
 		}
-		if historyOf(m).former != nil {
-			k.formers++
+		if historyOf(m).oldAddressCheck != nil {
+			k.oldAddressChecks++
 		}
 		if r.unheard {
 			unheard++
@@ -111,17 +111,17 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 	if len(sp.confirmers) > sp.k+sp.extra {
 		k.broken.Add("the suspicion of %q counts %d of %d accusers", m.Name(), len(sp.confirmers), sp.k+sp.extra)
 	}
-	if look := sp.look; look != nil {
-		k.looks++
-		if look.member != m || c.awaited[look.seq] != look {
+	if l := sp.finalProbe; l != nil {
+		k.finalProbes++
+		if l.member != m || c.awaited[l.seq] != l {
 			k.broken.Add("the last look at %q is lost", m.Name())
 		}
-	} else if detailsOf(m).departure == nil && !k.endsInTime(sp) {
+	} else if detailsOf(m).leaveCheck == nil && !k.endsInTime(sp) {
 		k.broken.Add("the suspicion of %q ends at %v, not at its deadline %v", m.Name(), sp.timer.At(), sp.deadline())
 	}
 }
 
-// endsInTime reports whether a suspicion without a last look has the right deadline.
+// endsInTime reports whether a suspicion without a final probe has the right deadline.
 func (k *checker) endsInTime(sp *suspicion) bool {
 	c, ends, due := k.c, sp.timer.At(), sp.deadline()
 	if ends.Before(due) {
@@ -130,9 +130,9 @@ func (k *checker) endsInTime(sp *suspicion) bool {
 		if ends.Equal(sp.start) || asksForVerdict || reminds {
 			return true
 		}
-		// The last look begins an ack timeout earlier. That timeout may have been longer
+		// The final probe begins an ack timeout earlier. That timeout may have been longer
 		// when the deadline was set.
-		return sp.mayLook(&c.p) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.p.ProbeInterval, c.health.MostBackOff())
+		return sp.allowsFinalProbe(&c.p) && due.Sub(ends) <= max(c.p.ProbeTimeout, c.p.ProbeInterval, c.health.MostBackOff())
 	}
 	// A late accuser may move the deadline into the past: then the suspicion ends now. A
 	// deaf node puts the end off by an interval, again and again.
@@ -168,21 +168,21 @@ func (k *checker) probes() {
 	if k.probed != k.waits.probes {
 		k.broken.Add("%d members are being probed by %d probes", k.probed, k.waits.probes)
 	}
-	if k.looks != k.waits.looks {
-		k.broken.Add("%d suspects have a last look, of which %d are out", k.looks, k.waits.looks)
+	if k.finalProbes != k.waits.finalProbes {
+		k.broken.Add("%d suspects have a last look, of which %d are out", k.finalProbes, k.waits.finalProbes)
 	}
 }
 
-// wires checks the wires and their alarms.
+// wires checks the wires and their crash checks.
 func (k *checker) wires() {
 	c := k.c
 	accepted := c.wires.accepted()
-	if opened := len(c.wires.ends) - accepted; opened > c.p.Wires || accepted > maxAccepted || len(c.alarms.active) > maxAlarms {
-		k.broken.Add("%d wires opened, %d accepted, %d alarms", opened, accepted, len(c.alarms.active))
+	if opened := len(c.wires.ends) - accepted; opened > c.p.Wires || accepted > maxAccepted || len(c.crashChecks.active) > maxCrashChecks {
+		k.broken.Add("%d wires opened, %d accepted, %d alarms", opened, accepted, len(c.crashChecks.active))
 	}
-	for _, a := range c.alarms.active {
+	for _, a := range c.crashChecks.active {
 		m := a.member
-		if m.Gone() || m.Incarnation() != a.incarnation || detailsOf(m).departure != nil || c.awaited[a.seq] != a {
+		if m.Gone() || m.Incarnation() != a.incarnation || detailsOf(m).leaveCheck != nil || c.awaited[a.seq] != a {
 			k.broken.Add("the alarm about %q has outlived its reason", m.Name())
 		}
 	}
@@ -204,14 +204,14 @@ func (k *checker) watches() {
 // deadlines checks that every deadline has a reason, and that there is one for the queued updates.
 func (k *checker) deadlines() {
 	c, w := k.c, k.waits
-	reasons := k.suspicions + w.probes + w.relays + w.pings + w.greetings + k.departures + k.formers + len(c.claims) + w.lateLooks
+	reasons := k.suspicions + w.probes + w.relays + w.pings + w.reachabilityChecks + k.leaveChecks + k.oldAddressChecks + len(c.claims) + w.finalProbeTimers
 	for i := range c.rounds {
 		if c.rounds[i].Scheduled() {
 			reasons++
 		}
 	}
-	reasons += len(c.alarms.active) + k.deathChecks
-	reasons += len(c.heartbeats) + len(c.inquiries)
+	reasons += len(c.crashChecks.active) + k.deathChecks
+	reasons += len(c.heartbeats) + len(c.recordQueries)
 	held := 0
 	for _, name := range c.damping.Held() {
 		held++
@@ -231,7 +231,7 @@ func (k *checker) deadlines() {
 	}
 }
 
-// maxStreams is how many streams there may be besides those of probes and looks:
+// maxStreams is how many streams there may be besides those of probes and checks:
 // push/pulls, and those of healing, of which one begins every second at most.
 const maxStreams = 16
 
@@ -241,8 +241,8 @@ func (k *checker) bounds() {
 	if c.Queued() > c.table.Len() {
 		k.broken.Add("%d messages queued about %d members", c.Queued(), c.table.Len())
 	}
-	if len(c.dials) > w.probes+w.looks+k.deathChecks+w.departures+len(c.alarms.active)+c.loss.Len()+maxStreams {
-		k.broken.Add("%d streams for %d probes and %d last looks", len(c.dials), w.probes, w.looks)
+	if len(c.dials) > w.probes+w.finalProbes+k.deathChecks+w.leaveChecks+len(c.crashChecks.active)+c.loss.Len()+maxStreams {
+		k.broken.Add("%d streams for %d probes and %d last looks", len(c.dials), w.probes, w.finalProbes)
 	}
 	if len(c.claims) > maxClaims {
 		k.broken.Add("%d claims", len(c.claims))
@@ -252,16 +252,16 @@ func (k *checker) bounds() {
 			k.broken.Add("the name of %q is free, and a claim to it waits", cl.member.Name())
 		}
 	}
-	if w.reunions > 1 {
-		k.broken.Add("%d attempts to reach lost members", w.reunions)
+	if w.reconnectPings > 1 {
+		k.broken.Add("%d attempts to reach lost members", w.reconnectPings)
 	}
 }
 
 // waits counts what waits for acks.
 type waits struct {
-	probes, looks, departures, relays, pings, reunions, greetings int
-	heartbeats                                                    int // their pings
-	lateLooks                                                     int // looks that have yet to try a stream
+	probes, finalProbes, leaveChecks, relays, pings, reconnectPings, reachabilityChecks int
+	heartbeats                                                                          int // their pings
+	finalProbeTimers                                                                    int // final probes that have yet to try a stream
 }
 
 func (a awaited) waits() (w waits) {
@@ -276,9 +276,9 @@ func (a awaited) waits() (w waits) {
 func (c *Core) CheckRest() error {
 	// Only answers of others can improve a health score.
 	unwell := c.health.Score() > 0 && c.table.Live() > 1
-	if w := c.awaited.waits(); c.Queued() > 0 || w.relays+w.pings+w.looks+w.departures > 0 || unwell {
+	if w := c.awaited.waits(); c.Queued() > 0 || w.relays+w.pings+w.finalProbes+w.leaveChecks > 0 || unwell {
 		return fmt.Errorf("still has %d messages queued, %d relays, %d pings, %d last looks, %d departures, health score %d",
-			c.Queued(), w.relays, w.pings, w.looks, w.departures, c.health.Score())
+			c.Queued(), w.relays, w.pings, w.finalProbes, w.leaveChecks, c.health.Score())
 	}
 	return nil
 }

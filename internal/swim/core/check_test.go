@@ -55,8 +55,8 @@ func TestCheckNotices(t *testing.T) {
 		}, "counts 5 of 0 accusers"},
 		{"last look lost", func(s *Core, now time.Time, b *member) {
 			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
-			s.startLastLook(now, b)
-			detailsOf(b).suspicion.look = &lastLook{look: look{member: b}}
+			s.startFinalProbe(now, b)
+			detailsOf(b).suspicion.finalProbe = &finalProbe{livenessCheck: livenessCheck{member: b}}
 		}, "last look at \"b\" is lost"},
 		{"probe without member", func(s *Core, now time.Time, b *member) {
 			s.startProbe(now, b)

@@ -14,7 +14,7 @@
 //
 // What this library adds to it, in any order:
 //
-//	wires, alarm             idle streams to neighbours; the quick verdict when they break
+//	wires, crash check             idle streams to neighbours; the quick verdict when they break
 //	name                     two addresses claim one name
 //	nonmember                updates from unknown hosts, and members that may be invented
 //	identity*, sealing       members with keys of their own; encryption version 2
@@ -84,23 +84,23 @@ type Core struct {
 	heartbeats watch.Heartbeats[timerHandler]
 
 	// The other members.
-	explained   []*member    // those with evidence, in the order of their first piece
-	newcomer    *table.Local // shared by the unheard members that have no other details
-	unheard     int          // members that have not answered anybody: see heard
-	census      census
-	unknown     swim.Record // the record of a newcomer until alive makes a real one
-	claims      claims
-	earlyLeaves earlyLeaves
-	inquiries   map[*member]*inquiry
+	explained     []*member    // those with evidence, in the order of their first piece
+	newcomer      *table.Local // shared by the unheard members that have no other details
+	unheard       int          // members that have not answered anybody: see heard
+	census        census
+	unknown       swim.Record // the record of a newcomer until alive makes a real one
+	claims        claims
+	earlyLeaves   earlyLeaves
+	recordQueries map[*member]*recordQuery
 
 	// This node.
-	self        *member // nil if the shell refused this node as a member
-	rival       rival   // another node with the same name
-	incarnation uint32
-	own         ownUpdates
-	leaving     bool
-	ownLeave    *ownLeave // nil until this node has told others that it leaves
-	signing     signing
+	self          *member       // nil if the shell refused this node as a member
+	conflictCheck conflictCheck // another node with the same name
+	incarnation   uint32
+	own           ownUpdates
+	leaving       bool
+	ownLeave      *ownLeave // nil until this node has told others that it leaves
+	signing       signing
 
 	// Probes and other pings.
 	roundsProbe  *probe          // the last one that a round has started, or nil; it may have ended
@@ -112,8 +112,8 @@ type Core struct {
 	log          probeLog
 
 	// Crashes.
-	wires  wiring
-	alarms alarms
+	wires       wiring
+	crashChecks crashChecks
 
 	// The targets of gossip.
 	selection swim.Selection         // which members get gossip and push/pulls

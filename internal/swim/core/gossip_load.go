@@ -250,7 +250,7 @@ func (c *Core) handleRequest(now time.Time, r *wire.Request) {
 	}
 	bytes, first := 0, len(c.fx.Datagrams)
 	for bit, m := range about {
-		if r.Wanted>>bit&1 == 0 || m.State() != swim.Alive || detailsOf(m).departure != nil {
+		if r.Wanted>>bit&1 == 0 || m.State() != swim.Alive || detailsOf(m).leaveCheck != nil {
 			continue
 		}
 		n := update{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}

@@ -8,10 +8,10 @@ import (
 )
 
 // gossipTargets returns random members for a round. Members dead for less than GossipToTheDeadTime
-// get updates too, because they may still refute. Unheard members get no gossip, and one of them gets a greeting.
+// get updates too, because they may still refute. Unheard members get no gossip, and one of them gets a reachability check.
 // full says that the last packet had no room for all updates.
 func (c *Core) gossipTargets(now time.Time, full bool) []*member {
-	greeted, packets := false, c.p.GossipNodes
+	pinged, packets := false, c.p.GossipNodes
 	if full && c.pacer.ManyHaveCrashed() {
 		packets *= 2 // or the verdicts would replace the accusations before all members have heard these
 	}
@@ -20,8 +20,8 @@ func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 			return false
 		}
 		heard := c.heard(now, m)
-		if !heard && !greeted {
-			greeted = c.greet(now, m)
+		if !heard && !pinged {
+			pinged = c.checkReachability(now, m)
 		}
 		return heard
 	}

@@ -30,8 +30,8 @@ func (c *Core) LostNames() (names []string) {
 // ClusterIDs returns the ids by which a lost member can tell that this node belongs to its cluster.
 func (c *Core) ClusterIDs() swim.ClusterIDs { return c.reconcile.ClusterIDs() }
 
-// lostPing is a ping to a lost member.
-type lostPing struct {
+// reconnectPing is a ping to a lost member.
+type reconnectPing struct {
 	acksOnly
 	name string
 	sent time.Time
@@ -81,15 +81,15 @@ func (c *Core) pingLost(now time.Time) {
 		}
 	}
 	if n := c.heal.NextLost(now); n != nil {
-		c.sendLostPing(now, n)
+		c.sendReconnectPing(now, n)
 	}
 	c.heal.Pinged(now)
 	c.setHealTimer(now)
 }
 
-func (c *Core) sendLostPing(now time.Time, n *swim.Node) {
+func (c *Core) sendReconnectPing(now time.Time, n *swim.Node) {
 	c.awaited.forget(c.pings.lostSeq, c.pings.lost) // in case the last ping got no answer
-	c.pings.lost = &lostPing{name: n.Name, sent: now}
+	c.pings.lost = &reconnectPing{name: n.Name, sent: now}
 	c.pings.lostSeq = c.awaitAck(c.pings.lost)
 	c.sendPing(n, c.pings.lostSeq)
 }
@@ -195,10 +195,10 @@ type Search interface {
 // Search returns the search for lost members and seeds. It is guarded like the core.
 func (c *Core) Search() Search { return &c.heal }
 
-func (p *lostPing) onAck(c *Core, now time.Time, in *swim.Message) {
+func (p *reconnectPing) onAck(c *Core, now time.Time, in *swim.Message) {
 	delete(c.awaited, in.Ack.SeqNo)
 	c.heal.Answered(now, p.sent, p.name)
 	c.healRound(now)
 }
 
-func (p *lostPing) count(w *waits, _ uint32) { w.reunions++ }
+func (p *reconnectPing) count(w *waits, _ uint32) { w.reconnectPings++ }

@@ -14,7 +14,7 @@ import (
 func (c *Core) noteReception(now time.Time) {
 	outOfTouch := c.checkContact(now)
 	if lost, wasDeaf := c.health.Received(now); wasDeaf {
-		c.endAlarms()
+		c.endCrashChecks()
 		c.giveBack(now, lost)
 	}
 	if outOfTouch {
@@ -111,7 +111,7 @@ func (c *Core) checkPause(now time.Time) {
 	}
 	c.adjustHealth(1)
 	c.health.Paused(late)
-	c.restartAlarms(now)
+	c.restartCrashChecks(now)
 	c.giveBack(now, late)
 	// The next round waits for the probe that has begun anew. Otherwise each round would add one to
 	// the probes that a starved process begins again and again.
@@ -126,7 +126,7 @@ func (c *Core) checkPause(now time.Time) {
 	}
 }
 
-// catchUp ends the waits that an overload has made long, if it has just ended. A last look with a long timeout
+// catchUp ends the waits that an overload has made long, if it has just ended. A final probe with a long timeout
 // begins anew, so that the member gets a ping and a stream from a node that can read the answer.
 func (c *Core) catchUp(now time.Time) {
 	recovered := c.health.TakeRecovery()
@@ -138,12 +138,12 @@ func (c *Core) catchUp(now time.Time) {
 	}
 	for _, m := range c.table.All() {
 		sp := detailsOf(m).suspicion
-		if sp == nil || sp.look == nil || sp.look.timeout <= max(c.p.ProbeInterval, c.p.ProbeTimeout) {
+		if sp == nil || sp.finalProbe == nil || sp.finalProbe.timeout <= max(c.p.ProbeInterval, c.p.ProbeTimeout) {
 			continue
 		}
-		sp.look.end(c)
+		sp.finalProbe.end(c)
 		if sp.declaredDead {
-			c.startLastLook(now, m)
+			c.startFinalProbe(now, m)
 		} else {
 			c.awaitEnd(now, m)
 		}
@@ -167,15 +167,15 @@ func (c *Core) giveBack(now time.Time, lost time.Duration) {
 				c.startProbe(now, m)
 			}
 		}
-		if f := r.departure; f != nil && f.putOff < maxPutOff {
+		if f := r.leaveCheck; f != nil && f.putOff < maxPutOff {
 			f.putOff++
 			f.expires = now.Add(c.p.ProbeTimeout)
 			c.timers.Set(now, &f.timer, f.expires)
 		}
 		switch sp := r.suspicion; {
 		case sp == nil:
-		case sp.look != nil:
-			sp.look.streamAt = time.Time{} // or a verdict would take the time away again
+		case sp.finalProbe != nil:
+			sp.finalProbe.streamAt = time.Time{} // or a verdict would take the time away again
 			c.timers.Set(now, &sp.timer, sp.putOff(now, sp.timer.At(), lost))
 		default:
 			// Confirmations can still shorten the suspicion, but not below the time that is given back.

@@ -88,12 +88,12 @@ func TestRecoveryEndsTheLongWaits(t *testing.T) {
 	sp := declareDead(s, p.sent)
 	s.timers.Remove(&s.rounds[roundGossip])
 	s.wakeGossip(p.sent)
-	if sp.look.timeout < 10*time.Second || s.rounds[roundGossip].At().Sub(p.sent) < 5*time.Second {
-		t.Fatalf("a starved node looks for %v, and gossips after %v", sp.look.timeout, s.rounds[roundGossip].At().Sub(p.sent))
+	if sp.finalProbe.timeout < 10*time.Second || s.rounds[roundGossip].At().Sub(p.sent) < 5*time.Second {
+		t.Fatalf("a starved node looks for %v, and gossips after %v", sp.finalProbe.timeout, s.rounds[roundGossip].At().Sub(p.sent))
 	}
 	now = pass(s, ackAfter(s, p, time.Millisecond), s.rounds[roundProbe].At().Sub(p.sent))
-	if sp.look.timeout > s.p.ProbeInterval || s.rounds[roundGossip].At().Sub(now) > time.Second {
-		t.Errorf("a node that has recovered looks for %v, and gossips after %v", sp.look.timeout, s.rounds[roundGossip].At().Sub(now))
+	if sp.finalProbe.timeout > s.p.ProbeInterval || s.rounds[roundGossip].At().Sub(now) > time.Second {
+		t.Errorf("a node that has recovered looks for %v, and gossips after %v", sp.finalProbe.timeout, s.rounds[roundGossip].At().Sub(now))
 	}
 }
 
@@ -106,11 +106,11 @@ func TestStarvedNodeRepeatsTheStreamOfALastLook(t *testing.T) {
 		s.health.Paused(0)
 		now = answerOthers(s, now, time.Second)
 		switch {
-		case sp.look == nil:
+		case sp.finalProbe == nil:
 		case i < 6:
-			s.NotDialed(now, sp.look.stream)
+			s.NotDialed(now, sp.finalProbe.stream)
 		default:
-			s.Refused(now, sp.look.stream)
+			s.Refused(now, sp.finalProbe.stream)
 		}
 	}
 	if state := s.table.Named("m0").State(); state != swim.Dead {
@@ -141,8 +141,8 @@ func TestLeaveIsBelievedInAProcessThatKeepsPausing(t *testing.T) {
 func TestRefusedLookEndsInAProcessThatKeepsPausing(t *testing.T) {
 	b := newLoadBench(t, 20, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
 	sp := declareDead(b.Core, b.now)
-	b.pass(sp.look.streamAfter(b.Core))
-	b.Refused(b.now, sp.look.stream)
+	b.pass(sp.finalProbe.streamAfter(b.Core))
+	b.Refused(b.now, sp.finalProbe.stream)
 	if took := runLate(b.Core, b.now, b.table.Named("m0").Gone); took < 2*time.Second || took > 4*time.Second {
 		t.Errorf("the member is dead after %v, want after one pause has put that off", took)
 	}
@@ -151,16 +151,16 @@ func TestRefusedLookEndsInAProcessThatKeepsPausing(t *testing.T) {
 func TestAlarmBeginsAnewAfterAPause(t *testing.T) {
 	b := newLoadBench(t, 8, 0, nil)
 	m := b.table.Named("m1")
-	b.raiseAlarm(b.now, m, true)
-	a := b.alarms.about(m)
+	b.startCrashCheck(b.now, m, true)
+	a := b.crashChecks.about(m)
 	a.onDialed(b.Core, b.now, dialRefused)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
 	b.now = b.now.Add(10 * time.Second)
 	b.Expire(b.now)
 	b.pass(a.timeout)
 	a.onDialed(b.Core, b.now, dialRefused)
-	if m.Gone() || b.alarms.about(m) != a {
-		t.Fatalf("after the pause and one refusal the member is %v; the alarm goes on: %v", m.State(), b.alarms.about(m) == a)
+	if m.Gone() || b.crashChecks.about(m) != a {
+		t.Fatalf("after the pause and one refusal the member is %v; the alarm goes on: %v", m.State(), b.crashChecks.about(m) == a)
 	}
 	a.onDialed(b.Core, b.now, dialRefused)
 	if !m.Gone() {
@@ -180,8 +180,8 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 			t.Errorf("%v late: asks for the verdict: %v", late, asked)
 		}
 
-		b.raiseAlarm(b.now, b.table.Named("m2"), false)
-		a := b.alarms.about(b.table.Named("m2"))
+		b.startCrashCheck(b.now, b.table.Named("m2"), false)
+		a := b.crashChecks.about(b.table.Named("m2"))
 		b.timers.Set(b.now, &a.timer, a.began.Add(a.timeout))
 		a.onTimer(b.Core, a.timer.At().Add(late))
 		if a.witness != onTime {
@@ -202,29 +202,29 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 func TestSilenceProvesNoCrashAfterAPause(t *testing.T) {
 	b := newLoadBench(t, 8, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
 	m := b.table.Named("m1")
-	b.raiseAlarm(b.now, m, true)
-	b.alarms.about(m).testify(b.Core, b.now)
+	b.startCrashCheck(b.now, m, true)
+	b.crashChecks.about(m).testify(b.Core, b.now)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
-	b.raiseAlarm(b.now, b.table.Named("m2"), true)
+	b.startCrashCheck(b.now, b.table.Named("m2"), true)
 	for range 2 {
 		b.now = b.now.Add(time.Second)
 		b.Expire(b.now)
 	}
-	if b.alarms.about(b.table.Named("m2")) != nil {
+	if b.crashChecks.about(b.table.Named("m2")) != nil {
 		t.Error("an alarm without evidence has outlasted two pauses")
 	}
 	for range 30 {
 		b.noteReception(b.now)
 		b.pass(100 * time.Millisecond)
 	}
-	if m.Gone() || b.alarms.about(m) != nil {
-		t.Errorf("the member is %v; the alarm goes on: %v", m.State(), b.alarms.about(m) != nil)
+	if m.Gone() || b.crashChecks.about(m) != nil {
+		t.Errorf("the member is %v; the alarm goes on: %v", m.State(), b.crashChecks.about(m) != nil)
 	}
 }
 
 func TestSilenceProvesNoCrashToAStarvedNode(t *testing.T) {
 	s, now := starvedCore()
-	s.raiseAlarm(now, s.table.Named("m2"), true)
+	s.startCrashCheck(now, s.table.Named("m2"), true)
 	pass(s, now, time.Second)
 	if state := s.table.Named("m2").State(); state != swim.Alive {
 		t.Errorf("the member is %v", state)
@@ -258,8 +258,8 @@ func TestVerdictOfAWitnessCountsAsItsAccusation(t *testing.T) {
 func TestVerdictHurriesTheStreamOfALookInProgress(t *testing.T) {
 	b := newLoadBench(t, 20, 0, nil)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
-	b.startLastLook(b.now, b.table.Named("m0"))
-	l := declareDead(b.Core, b.now).look
+	b.startFinalProbe(b.now, b.table.Named("m0"))
+	l := declareDead(b.Core, b.now).finalProbe
 	if wait := l.timer.At().Sub(b.now); wait != l.earlyStream(b.Core) || wait >= l.timeout/2 {
 		t.Errorf("the stream begins after %v of %v", wait, l.timeout)
 	}

@@ -83,7 +83,7 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 	}
 	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
 	if m == c.self && swim.AddrPort(a.Addr, a.Port) != m.Addr() {
-		return true, false // rival.handleClaim needs the certificate
+		return true, false // conflictCheck.handleClaim needs the certificate
 	}
 	return true, have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation() && got.started <= have.started
 }
@@ -118,7 +118,7 @@ func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
 func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool {
 	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
 	sameKey, newer := have.sameKey(got), a.Incarnation > m.Incarnation()
-	former := formerAt(m, swim.AddrPort(a.Addr, a.Port))
+	oldAddressCheck := oldAddressCheckAt(m, swim.AddrPort(a.Addr, a.Port))
 	if sameKey && got.signed && !newer && !moved && got.started > knownStart(m, have) {
 		c.noteLaterStart(m, got.started)
 	}
@@ -135,7 +135,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 			c.replace(now, m, a, a.Port)
 		}
 		return false
-	case sameKey && got.started < c.latestStart(m, have) && (!moved || former == nil || former.left):
+	case sameKey && got.started < c.latestStart(m, have) && (!moved || oldAddressCheck == nil || oldAddressCheck.left):
 		// A liar may have driven the incarnation of a former process up, and recorded it. Or m's clock was set back.
 		if !moved && (newer || !have.signed) {
 			c.hearsay(now, m, a)
@@ -154,7 +154,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 		// Only m itself can show its first key. Otherwise a liar could lock m out with a key of its own.
 		if wire.HasIdentity(a.Vsn) {
 			a.Vsn = wire.Credential{}.Into(a.Vsn)
-			c.inquire(now, m)
+			c.queryRecord(now, m)
 		}
 		return true
 	case newer || otherKey || (!have.signed && !isAsIn(m, a)):
@@ -269,7 +269,7 @@ func (c *Core) signedLeave(now time.Time, m *member, d *wire.Dead) {
 		c.deadAgain(now, m, d.Incarnation, m.Name())
 		return
 	}
-	c.endAlarm(m)
+	c.endCrashCheck(m)
 	c.table.SetIncarnation(m, d.Incarnation)
 	c.believeLeave(now, m)
 	c.heal.Found(m.Name())

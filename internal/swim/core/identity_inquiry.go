@@ -19,9 +19,9 @@ import (
 // Only a node that receives the ping knows its number. So a liar cannot answer, unless it reads the member's packets.
 // It could guess one number in minutes. So an answer that takes the member's key away counts only if the next one does too.
 
-// inquiry is the question to one member. It lasts one ProbeTimeout beyond its last ping, so a member gets one such
+// recordQuery is the question to one member. It lasts one ProbeTimeout beyond its last ping, so a member gets one such
 // ping in that time at most, and one more after an answer without its key.
-type inquiry struct {
+type recordQuery struct {
 	acksOnly
 	ping
 	member   *member
@@ -32,40 +32,40 @@ type inquiry struct {
 	doubted  bool        // the last answer lacked the member's key
 }
 
-// inquiryPings is how many pings one doubtful record causes at most. As many follow an ack without the member's key.
-const inquiryPings = 3
+// recordQueryPings is how many pings one doubtful record causes at most. As many follow an ack without the member's key.
+const recordQueryPings = 3
 
 // hearsay handles a record of m that m's key has not signed.
 func (c *Core) hearsay(now time.Time, m *member, a *wire.Alive) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceHearsay})
-	q := c.inquire(now, m)
+	q := c.queryRecord(now, m)
 	if !wire.HasIdentity(a.Vsn) {
 		q.hearsay = backport.New(cloneAlive(a, c.p.PortOf(a.Port)))
 	}
 }
 
-// inquire asks m for its record, now or when the last ping to it has timed out.
-func (c *Core) inquire(now time.Time, m *member) *inquiry {
-	q := c.inquiries[m]
+// queryRecord asks m for its record, now or when the last ping to it has timed out.
+func (c *Core) queryRecord(now time.Time, m *member) *recordQuery {
+	q := c.recordQueries[m]
 	if q != nil {
-		q.pings = inquiryPings
+		q.pings = recordQueryPings
 		return q
 	}
-	if c.inquiries == nil {
-		c.inquiries = make(map[*member]*inquiry)
+	if c.recordQueries == nil {
+		c.recordQueries = make(map[*member]*recordQuery)
 	}
-	q = &inquiry{member: m, pings: inquiryPings}
-	q.timer.Value, c.inquiries[m] = q, q
+	q = &recordQuery{member: m, pings: recordQueryPings}
+	q.timer.Value, c.recordQueries[m] = q, q
 	q.onTimer(c, now)
 	return q
 }
 
-// onTimer sends the next ping, or ends the inquiry.
-func (q *inquiry) onTimer(c *Core, now time.Time) {
+// onTimer sends the next ping, or ends the record query.
+func (q *recordQuery) onTimer(c *Core, now time.Time) {
 	m := q.member
 	if q.pings == 0 || c.table.Named(m.Name()) != m {
 		c.end(&q.ping, q)
-		delete(c.inquiries, m)
+		delete(c.recordQueries, m)
 		return
 	}
 	q.pings--
@@ -84,15 +84,15 @@ func (q *inquiry) onTimer(c *Core, now time.Time) {
 	q.answered = false
 	d := c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: q.seq, Node: wire.Bytes(m.Name()), Ask: true}))
 	// v0.7.0 may have taken the member's place. q.pings cannot choose this ping, because further hearsay resets it.
-	if q.missed%inquiryPings == inquiryPings-1 {
+	if q.missed%recordQueryPings == recordQueryPings-1 {
 		d.Sealing = swim.SealFallback
 	}
 }
 
-// TakeAnswer reports whether an ack with that number is the first answer to the last ping of an inquiry. So the
+// TakeAnswer reports whether an ack with that number is the first answer to the last ping of a record query. So the
 // shell checks one signature for each ping at most.
 func (c *Core) TakeAnswer(seq uint32) bool {
-	q, ok := c.awaited[seq].(*inquiry)
+	q, ok := c.awaited[seq].(*recordQuery)
 	ok = ok && !q.answered
 	if ok {
 		q.answered = true
@@ -101,7 +101,7 @@ func (c *Core) TakeAnswer(seq uint32) bool {
 }
 
 // onAck handles the ack. The shell has decoded Ack.Alive into in.Alive.
-func (q *inquiry) onAck(c *Core, now time.Time, in *swim.Message) {
+func (q *recordQuery) onAck(c *Core, now time.Time, in *swim.Message) {
 	m, a, hearsay := q.member, &in.Alive, q.hearsay
 	c.awaited.forget(q.seq, q)
 	doubted, have := q.doubted, c.credentialOf(foreignVersions(m))
@@ -109,7 +109,7 @@ func (q *inquiry) onAck(c *Core, now time.Time, in *swim.Message) {
 	switch {
 	case c.table.Named(m.Name()) != m || in.Ack.Left:
 	case !doubted && have.key != nil && (len(in.Ack.Alive) == 0 || !have.sameKey(c.credentialOf(a.Vsn))):
-		q.pings, q.hearsay, q.doubted = inquiryPings, hearsay, true
+		q.pings, q.hearsay, q.doubted = recordQueryPings, hearsay, true
 		q.onTimer(c, now)
 	case len(in.Ack.Alive) > 0:
 		if string(a.Node) == m.Name() && swim.AddrPort(a.Addr, a.Port) == m.Addr() && c.plausible(now, m, a) {
@@ -124,7 +124,7 @@ func (q *inquiry) onAck(c *Core, now time.Time, in *swim.Message) {
 	}
 }
 
-// ownRecordShown handles the record with which m has answered an inquiry.
+// ownRecordShown handles the record with which m has answered a record query.
 func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
 	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
 	switch {
@@ -151,13 +151,13 @@ func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
 	}
 }
 
-// answerInquiry answers a ping with Ask. Only members get an answer, because it is many times as long as the
+// answerRecordQuery answers a ping with Ask. Only members get an answer, because it is many times as long as the
 // ping. An ack without the record would say that this node has no key.
-func (c *Core) answerInquiry(from *swim.Endpoint, ping *wire.Ping) {
+func (c *Core) answerRecordQuery(from *swim.Endpoint, ping *wire.Ping) {
 	var to swim.Endpoint
 	if m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode); m != nil && c.self != nil {
 		c.sendTo(m, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving, Alive: c.appendSelf(nil)[1:]}.Append(c.fx.Buf))
 	}
 }
 
-func (q *inquiry) count(*waits, uint32) {}
+func (q *recordQuery) count(*waits, uint32) {}

@@ -78,12 +78,12 @@ func TestInquiryChecksOneAnswerAPingAndEndsWithTheOldEncryption(t *testing.T) {
 	v := keyedPair()
 	m := v.table.Named("m1")
 	v.hear(memberNumber(1, m.Incarnation()+1, ""))
-	q := v.inquiries[m]
+	q := v.recordQueries[m]
 	if q.hearsay == nil {
 		t.Error("the unsigned record is not kept")
 	}
-	for i := range inquiryPings {
-		if d := v.effects().Datagrams[0]; (d.Sealing == swim.SealFallback) != (i == inquiryPings-1) {
+	for i := range recordQueryPings {
+		if d := v.effects().Datagrams[0]; (d.Sealing == swim.SealFallback) != (i == recordQueryPings-1) {
 			t.Errorf("ping %d: %+v", i, d)
 		}
 		if first, second := v.TakeAnswer(q.seq), v.TakeAnswer(q.seq); !first || second {

@@ -37,8 +37,8 @@ func FuzzIdentities(f *testing.F) {
 			k.sign()
 			k.pass(5 * time.Second)
 		}
-		if len(k.tickets) > 0 || len(k.c.inquiries) > 0 || k.c.Unsigned() != nil {
-			t.Errorf("tickets %v, %d inquiries, unsigned %v", k.tickets, len(k.c.inquiries), k.c.Unsigned())
+		if len(k.tickets) > 0 || len(k.c.recordQueries) > 0 || k.c.Unsigned() != nil {
+			t.Errorf("tickets %v, %d inquiries, unsigned %v", k.tickets, len(k.c.recordQueries), k.c.Unsigned())
 		}
 	})
 }
@@ -60,10 +60,10 @@ func TestSuspicionGoesOnAfterAForgedLeaveMessage(t *testing.T) {
 	k.pass(detailsOf(m).suspicion.timer.At().Sub(k.now) - time.Millisecond)
 	k.handle(swim.Message{Type: wire.TypeDead, Dead: wire.Dead{Node: b, Incarnation: 1, From: b}})
 	k.pass(2 * time.Millisecond)
-	k.handle(swim.Message{Type: wire.TypeAck, Ack: wire.Ack{SeqNo: detailsOf(m).departure.seq}})
+	k.handle(swim.Message{Type: wire.TypeAck, Ack: wire.Ack{SeqNo: detailsOf(m).leaveCheck.seq}})
 	k.settle()
-	if detailsOf(m).departure != nil || m.State() != swim.Suspect {
-		t.Errorf("b is %v, departure %v", m.State(), detailsOf(m).departure)
+	if detailsOf(m).leaveCheck != nil || m.State() != swim.Suspect {
+		t.Errorf("b is %v, departure %v", m.State(), detailsOf(m).leaveCheck)
 	}
 }
 
@@ -184,7 +184,7 @@ func (k *keyedCore) act() {
 	case 8, 9, 10:
 		if awaited := slices.Sorted(maps.Keys(c.awaited)); len(awaited) > 0 {
 			m := swim.Message{Type: wire.TypeAck, Ack: wire.Ack{SeqNo: awaited[k.next(len(awaited))], Left: k.next(8) == 0}}
-			if q, ok := c.awaited[m.Ack.SeqNo].(*inquiry); ok && k.next(3) > 0 && c.TakeAnswer(q.seq) {
+			if q, ok := c.awaited[m.Ack.SeqNo].(*recordQuery); ok && k.next(3) > 0 && c.TakeAnswer(q.seq) {
 				m.Alive = k.record([]byte(q.member.Name()))
 				m.Ack.Alive = m.Alive.Append(nil)[1:]
 			}

@@ -28,7 +28,7 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 	c.setHealTimer(now)
 	c.heal.PlanSeeds(now)
 	c.setHealTimer(now)
-	c.endAlarms()
+	c.endCrashChecks()
 	c.wires.close(c.fx, func(*wireEnd) bool { return true })
 	if c.self == nil {
 		return 0
@@ -154,8 +154,8 @@ func (c *Core) UntilLastRepeat(now time.Time) time.Duration {
 // A member that sends a leave message never counts as failed, even if its process ends at once:
 // accusations of the same incarnation are ignored from now on.
 
-// departure is another member's leave message that this node does not believe yet.
-type departure struct {
+// leaveCheck is another member's leave message that this node does not believe yet.
+type leaveCheck struct {
 	acksOnly
 	ping
 	member  *member
@@ -167,38 +167,38 @@ type departure struct {
 	gossipWaits bool // see passLeaveOn
 }
 
-// departureAskers is how many members, on average, ask at once. So the answers to a forged
+// leaveCheckers is how many members, on average, ask at once. So the answers to a forged
 // leave message cost the same in a cluster of any size. The exception is exitCheck, in which all members ask.
-const departureAskers = 4
+const leaveCheckers = 4
 
-// departureMost is how long a member can have to refute, besides the GossipInterval. A process
+// maxLeaveCheckTime is how long a member can have to refute, besides the GossipInterval. A process
 // often ends at once, and the program should not see it for long after that.
-const departureMost = time.Second
+const maxLeaveCheckTime = time.Second
 
 // hearLeave handles the leave message of m, which is alive or suspect here.
 func (c *Core) hearLeave(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
-	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor departure.onTimer would tell m
+	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor leaveCheck.onTimer would tell m
 	if mustAsk && !c.mayAsk(now, m) {
 		return
 	}
-	c.endDeparture(m)
+	c.endLeaveCheck(m)
 	// A second node that claims the name may be the one that leaves.
 	if cl := c.claims.of(m); cl != nil && cl.alive.Incarnation <= incarnation {
 		cl.forget(c)
 	}
-	c.endAlarm(m)
+	c.endCrashCheck(m)
 	c.table.SetIncarnation(m, incarnation)
-	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, departureMost/2)
+	half := min(c.ackTimeout(m), c.p.ProbeTimeout/2, maxLeaveCheckTime/2)
 	gossipWaits := false
 	if c.merge.running {
-		half = departureMost / 2
+		half = maxLeaveCheckTime / 2
 	} else if !c.keyed(m) {
 		gossipWaits = c.passLeaveOn(now, m, sender)
 	}
-	f := &departure{member: m, expires: now.Add(2 * half), listed: c.merge.running, gossipWaits: gossipWaits}
+	f := &leaveCheck{member: m, expires: now.Add(2 * half), listed: c.merge.running, gossipWaits: gossipWaits}
 	f.timer.Value = f
-	editDetails(m, func(r details) details { r.departure = f; return r })
-	drawnToAsk := !mustAsk && c.rng.IntN(c.table.Live()) < departureAskers
+	editDetails(m, func(r details) details { r.leaveCheck = f; return r })
+	drawnToAsk := !mustAsk && c.rng.IntN(c.table.Live()) < leaveCheckers
 	if mustAsk || (drawnToAsk && c.mayAsk(now, m)) {
 		f.ask(c)
 	} else {
@@ -210,14 +210,14 @@ func (c *Core) hearLeave(now time.Time, m *member, incarnation uint32, sender ne
 
 // ask sends the member its leave message with a ping, so that the ack can carry the
 // refutation.
-func (f *departure) ask(c *Core) {
+func (f *leaveCheck) ask(c *Core) {
 	m := f.member
 	c.begin(&f.ping, f)
 	c.sendWithPing(m, appendDead(c.fx.Buf, m, m.Name()), f.seq)
 }
 
 // onAck believes the leave message if the ack confirms it.
-func (f *departure) onAck(c *Core, now time.Time, in *swim.Message) {
+func (f *leaveCheck) onAck(c *Core, now time.Time, in *swim.Message) {
 	m := f.member
 	f.exit.answered = true
 	if in.Ack.Left {
@@ -225,10 +225,10 @@ func (f *departure) onAck(c *Core, now time.Time, in *swim.Message) {
 		c.heal.Found(m.Name())
 		c.introduceNewcomers(now, m)
 	} else if c.keyed(m) {
-		c.endDeparture(m)
+		c.endLeaveCheck(m)
 		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
-		if sp := detailsOf(m).suspicion; sp != nil && sp.look == nil {
-			c.awaitEnd(now, m) // the suspicion may have waited for the departure: see suspicionTimer.onTimer
+		if sp := detailsOf(m).suspicion; sp != nil && sp.finalProbe == nil {
+			c.awaitEnd(now, m) // the suspicion may have waited for the leave check: see suspicionTimer.onTimer
 		}
 	} else {
 		f.hurryGossip(c, now)
@@ -236,7 +236,7 @@ func (f *departure) onAck(c *Core, now time.Time, in *swim.Message) {
 }
 
 // onTimer asks the member for the last time, or believes its leave message.
-func (f *departure) onTimer(c *Core, now time.Time) {
+func (f *leaveCheck) onTimer(c *Core, now time.Time) {
 	f.hurryGossip(c, now)
 	if now.Before(f.exit.until) {
 		f.checkExit(c, now)
@@ -256,8 +256,8 @@ func (f *departure) onTimer(c *Core, now time.Time) {
 // forges leave messages. So this node looks for m, unless m has answered that it has left. At least one side of each
 // partition loses half of the members.
 func (c *Core) believeLeave(now time.Time, m *member) {
-	f := detailsOf(m).departure
-	c.endDeparture(m)
+	f := detailsOf(m).leaveCheck
+	c.endLeaveCheck(m)
 	c.endSuspicion(m)
 	fromTable := f != nil && f.listed
 	if c.keyed(m) || fromTable {
@@ -270,14 +270,14 @@ func (c *Core) believeLeave(now time.Time, m *member) {
 	c.nameIsFree(now, m)
 }
 
-// endDeparture forgets m's leave message, and reports whether there was one.
-func (c *Core) endDeparture(m *member) bool {
-	f := detailsOf(m).departure
+// endLeaveCheck forgets m's leave message, and reports whether there was one.
+func (c *Core) endLeaveCheck(m *member) bool {
+	f := detailsOf(m).leaveCheck
 	if f == nil {
 		return false
 	}
 	c.end(&f.ping, f)
-	editDetails(m, func(r details) details { r.departure = nil; return r })
+	editDetails(m, func(r details) details { r.leaveCheck = nil; return r })
 	return true
 }
 
@@ -289,7 +289,7 @@ type earlyLeave struct {
 	at          time.Time
 }
 
-// This node keeps the last maxEarlyLeaves, each for departureMost.
+// This node keeps the last maxEarlyLeaves, each for maxLeaveCheckTime.
 const maxEarlyLeaves = 16
 
 type earlyLeaves []earlyLeave
@@ -302,7 +302,7 @@ func (all *earlyLeaves) keep(now time.Time, d *wire.Dead) {
 
 // applyEarlyLeave handles the leave message of the newcomer m, if that has come first.
 func (c *Core) applyEarlyLeave(now time.Time, m *member) {
-	c.earlyLeaves = slices.DeleteFunc(c.earlyLeaves, func(g earlyLeave) bool { return now.Sub(g.at) > departureMost })
+	c.earlyLeaves = slices.DeleteFunc(c.earlyLeaves, func(g earlyLeave) bool { return now.Sub(g.at) > maxLeaveCheckTime })
 	for _, g := range c.earlyLeaves {
 		if g.rank == table.RankOf(m.Name()) {
 			name := wire.Bytes(m.Name())
@@ -311,12 +311,12 @@ func (c *Core) applyEarlyLeave(now time.Time, m *member) {
 	}
 }
 
-func (f *departure) onDialed(_ *Core, _ time.Time, result dialResult) {
+func (f *leaveCheck) onDialed(_ *Core, _ time.Time, result dialResult) {
 	if result == dialRefused {
 		f.exit.refused = true
 	}
 }
 
-func (f *departure) count(w *waits, _ uint32) { w.departures++ }
+func (f *leaveCheck) count(w *waits, _ uint32) { w.leaveChecks++ }
 
 func (f *ownLeave) count(*waits, uint32) {}

@@ -7,17 +7,17 @@ import (
 )
 
 // A member of hashicorp/memberlist never confirms its leave message, and its process usually ends at once. Requests to it
-// would fail for the whole wait of a departure. So this node checks whether the process has ended, with pauses that double:
+// would fail for the whole wait of a leave check. So this node checks whether the process has ended, with pauses that double:
 //
 //	dead b, from b     6 ms                          12 ms
 //	├── ping ──────────┼── no ack: ping and stream ──┤ no ack, and the port has refused: b has left
 //
 // Silence alone shortens nothing, because b may be paused. Nor does a refusal alone, because a firewall may reject streams.
 
-// exitCheck is the part of a departure that looks for the end of the member's process. It is zero if there is no check.
+// exitCheck is the part of a leave check that looks for the end of the member's process. It is zero if there is no check.
 type exitCheck struct {
 	began    time.Time
-	until    time.Time // when the departure asks for the last time
+	until    time.Time // when the leave check asks for the last time
 	answered bool      // since the last ping
 	refused  bool
 }
@@ -27,7 +27,7 @@ func mayRunOriginal(m *member) bool { return m.Record().Flags == 0 }
 
 // startExitCheck begins the check, if it suits the member. The timer of f must be set.
 // All members ask at the same moment, so the cluster must be small: see leaveDirect.
-func (f *departure) startExitCheck(c *Core, now time.Time) {
+func (f *leaveCheck) startExitCheck(c *Core, now time.Time) {
 	m := f.member
 	if !mayRunOriginal(m) || f.listed || c.table.Live() > leaveDirect || !c.heard(now, m) {
 		return
@@ -45,7 +45,7 @@ func (f *departure) startExitCheck(c *Core, now time.Time) {
 }
 
 // checkExit believes the leave message, or asks again. All pings have one number, so that a late ack counts.
-func (f *departure) checkExit(c *Core, now time.Time) {
+func (f *leaveCheck) checkExit(c *Core, now time.Time) {
 	m, e := f.member, &f.exit
 	switch {
 	case e.answered && f.stream != 0: // the member is slow, so its silence proves nothing

@@ -99,7 +99,7 @@ func (c *Core) appendLeave(dst []byte) []byte {
 // askIfDirect asks a member at once whether it leaves, if d is its leave message and comes from its own address.
 func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 	if m := c.table.Find(d.Node); m != nil && m.Addr() == from.Addr {
-		if f := detailsOf(m).departure; f != nil && f.seq == 0 && c.mayAsk(now, m) {
+		if f := detailsOf(m).leaveCheck; f != nil && f.seq == 0 && c.mayAsk(now, m) {
 			f.ask(c)
 		}
 	}
@@ -118,7 +118,7 @@ func (c *Core) passLeaveOn(now time.Time, m *member, sender netip.AddrPort) (wai
 }
 
 // hurryGossip ends that wait, because the member has not confirmed its leave message, and so may have told only a few.
-func (f *departure) hurryGossip(c *Core, now time.Time) {
+func (f *leaveCheck) hurryGossip(c *Core, now time.Time) {
 	if f.gossipWaits && mayRunOriginal(f.member) {
 		f.gossipWaits = false
 		c.queueDead(now, f.member, f.member.Name())
@@ -149,5 +149,5 @@ func (c *Core) AwaitRemoval() (t swim.Ticket, limit time.Duration) {
 		return 0, 0
 	}
 	f.removal = c.newTicket()
-	return f.removal, c.gossipTick() + min(c.p.ProbeTimeout, departureMost)/2
+	return f.removal, c.gossipTick() + min(c.p.ProbeTimeout, maxLeaveCheckTime)/2
 }

@@ -124,7 +124,7 @@ func TestDirectLeaveMessageIsCheckedAtOnceAndGossipedLater(t *testing.T) {
 	}{{leaveDirect, "m1", true, true}, {leaveDirect + 1, "m1", true, false}, {leaveDirect + 1, "m2", false, false}} {
 		v := gossipingViewer(tt.members)
 		v.leaveMessageOf("m1", tt.sender)
-		f := detailsOf(v.table.Named("m1")).departure
+		f := detailsOf(v.table.Named("m1")).leaveCheck
 		if (f.seq != 0) != tt.asks || f.gossipWaits != tt.waits || v.Queued() != 1 || !v.rounds[roundGossip].Scheduled() {
 			t.Errorf("%+v: %+v, %d queued", tt, f, v.Queued())
 		}
@@ -132,9 +132,9 @@ func TestDirectLeaveMessageIsCheckedAtOnceAndGossipedLater(t *testing.T) {
 }
 
 func TestUnconfirmedLeaveMessageOfTheOriginalIsGossipedOnceMore(t *testing.T) {
-	for name, input := range map[string]func(*viewer, *departure){
-		"a plain ack": func(v *viewer, f *departure) { v.ack(wire.Ack{SeqNo: f.seq}) },
-		"no ack":      func(v *viewer, f *departure) { f.onTimer(v.Core, v.now) },
+	for name, input := range map[string]func(*viewer, *leaveCheck){
+		"a plain ack": func(v *viewer, f *leaveCheck) { v.ack(wire.Ack{SeqNo: f.seq}) },
+		"no ack":      func(v *viewer, f *leaveCheck) { f.onTimer(v.Core, v.now) },
 	} {
 		for flags, want := range map[uint8]int{0: 1, swim.FlagWires: 0} {
 			v, queued := gossipingViewer(4), 0
@@ -143,7 +143,7 @@ func TestUnconfirmedLeaveMessageOfTheOriginalIsGossipedOnceMore(t *testing.T) {
 			v.leaveMessageOf("m1", "m1")
 			for range 2 {
 				v.ForgetUpdates()
-				input(v, detailsOf(m).departure)
+				input(v, detailsOf(m).leaveCheck)
 				queued += v.Queued()
 			}
 			if queued != want {
@@ -172,7 +172,7 @@ func TestWhenALeaverIsWatchedForItsExit(t *testing.T) {
 			m.RTT.Observe(tt.rtt)
 		}
 		v.leaveMessageOf("m1", "m2")
-		f := detailsOf(m).departure
+		f := detailsOf(m).leaveCheck
 		if watched := f != nil && !f.exit.began.IsZero() && f.seq != 0; watched != tt.watched {
 			t.Errorf("%+v: %+v", tt, f)
 		}
@@ -184,7 +184,7 @@ func TestLeaverThatAnswersLateIsStillRemoved(t *testing.T) {
 	m := v.table.Named("m1")
 	m.RTT.Observe(time.Millisecond)
 	v.leaveMessageOf("m1", "m1")
-	f := detailsOf(m).departure
+	f := detailsOf(m).leaveCheck
 	v.now = pass(v.Core, v.now, f.timer.At().Sub(v.now))
 	v.ack(wire.Ack{SeqNo: f.seq})
 	pass(v.Core, v.now, 5*time.Second)

@@ -12,8 +12,8 @@ import (
 
 // This file acts on what package loss decides.
 
-// lossStream is the asker of a ping over a stream for package loss: its sequence number.
-type lossStream uint32
+// lossPing is the asker of a ping over a stream for package loss: its sequence number.
+type lossPing uint32
 
 // countLoss tells package loss how a probe has ended.
 func (c *Core) countLoss(now time.Time, p *probe, result probelog.Result) {
@@ -76,7 +76,7 @@ func (c *Core) lossRound(now time.Time) {
 		case loss.PingIndirectly:
 			c.sendTo(c.table.Named(a.Via), c.appendIndirectPing(c.fx.Buf, a.Seq, &m.Record().Node, true))
 		case loss.PingOverStream:
-			c.dial(now, swim.Dial{Kind: swim.DialPing, To: m.Endpoint(), Seq: a.Seq, Deadline: a.Deadline}, lossStream(a.Seq))
+			c.dial(now, swim.Dial{Kind: swim.DialPing, To: m.Endpoint(), Seq: a.Seq, Deadline: a.Deadline}, lossPing(a.Seq))
 		case loss.Tell:
 			other := func(o *member) bool { return o != m && c.isListedPartner(now, o) }
 			for _, to := range c.table.Pick(c.pacer.TransmitLimit(), c.rng, other) {
@@ -129,7 +129,7 @@ func (c *Core) showRecovered(now time.Time, m *member) {
 	}
 }
 
-func (s lossStream) onDialed(c *Core, now time.Time, result dialResult) {
+func (s lossPing) onDialed(c *Core, now time.Time, result dialResult) {
 	seq := uint32(s)
 	c.loss.Dialed(now, seq, result == dialOK)
 	switch result {

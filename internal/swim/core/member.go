@@ -16,17 +16,17 @@ type member = table.Member
 
 // details holds the fields that are zero for most members, so that a member stays small.
 type details struct {
-	probe     *probe          // in flight
-	suspicion *suspicion      // not nil exactly while the state is Suspect
-	departure *departure      // the member's leave message, which this node does not believe yet
-	history   *history        // read with historyOf, write with editHistory
-	nackTime  table.RoundTrip // how long the member, as a helper, takes to send a nack
-	hidden    bool            // users are not told about the member
-	unheard   bool            // read with Core.heard
-	shared    bool            // other members have these details too: see setUnheard
-	wireBroke bool            // a wire had broken when this node declared the member dead: see brokenWireCounts
-	greeted   bool            // the member is unheard and has got a ping: see greet
-	mayBeSlow bool            // its last ack took over ProbeTimeout, or it has refuted since: see doubtRoundTrip
+	probe      *probe          // in flight
+	suspicion  *suspicion      // not nil exactly while the state is Suspect
+	leaveCheck *leaveCheck     // the member's leave message, which this node does not believe yet
+	history    *history        // read with historyOf, write with editHistory
+	nackTime   table.RoundTrip // how long the member, as a helper, takes to send a nack
+	hidden     bool            // users are not told about the member
+	unheard    bool            // read with Core.heard
+	shared     bool            // other members have these details too: see setUnheard
+	wireBroke  bool            // a wire had broken when this node declared the member dead: see brokenWireCounts
+	pinged     bool            // the member is unheard and has got a ping: see checkReachability
+	mayBeSlow  bool            // its last ack took over ProbeTimeout, or it has refuted since: see doubtRoundTrip
 }
 
 // newLocal returns a member's Local with these details, in one allocation.
@@ -73,13 +73,13 @@ func editDetails(m *member, f func(details) details) {
 // history is what this node remembers about a member that was in doubt, has moved, has a key, or
 // announces more than this node understands.
 type history struct {
-	answered time.Time       // when the member last answered while another node claimed its name
-	claimant netip.AddrPort  // that node
-	lookedAt time.Time       // when a verdict last made this node look at the member
-	former   *former         // the owner of the name before it moved, or nil
-	evidence []swim.Evidence // the last maxEvidence pieces
-	versions []byte          // read with foreignVersions
-	signed   *signed         // read with signedOf
+	answered        time.Time        // when the member last answered while another node claimed its name
+	claimant        netip.AddrPort   // that node
+	finalProbeAt    time.Time        // when a verdict last made this node probe the member
+	oldAddressCheck *oldAddressCheck // the owner of the name before it moved, or nil
+	evidence        []swim.Evidence  // the last maxEvidence pieces
+	versions        []byte           // read with foreignVersions
+	signed          *signed          // read with signedOf
 
 	laterStart uint32 // see noteLaterStart
 	forgotten  bool   // the program has forgotten the member since it died
@@ -142,7 +142,7 @@ func (c *Core) areOwnVersions(vsn []byte) bool {
 // addFlags notes that m has these flags, although its incarnation is the known one: the first
 // copy of the update had lost its tail, or m has restarted with this library in place of v0.7.0.
 func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
-	if flags&^m.Record().Flags == 0 || m.State() != swim.Alive || detailsOf(m).departure != nil {
+	if flags&^m.Record().Flags == 0 || m.State() != swim.Alive || detailsOf(m).leaveCheck != nil {
 		return
 	}
 	n := m.Record().Copy()

@@ -46,17 +46,17 @@ func (c *Core) Handle(now time.Time, m *swim.Message) {
 
 // pings numbers the pings of this node, and counts those that have a limit.
 type pings struct {
-	newSeq   func() uint32 // returns a random sequence number
-	seq      uint32        // of the last ping
-	lost     *lostPing     // the last ping to a lost member, or nil
-	lostSeq  uint32        // of that ping
-	relaying int           // in flight for other members
-	pinging  int           // in flight for calls of Memberlist.Ping
+	newSeq   func() uint32  // returns a random sequence number
+	seq      uint32         // of the last ping
+	lost     *reconnectPing // the last ping to a lost member, or nil
+	lostSeq  uint32         // of that ping
+	relaying int            // in flight for other members
+	pinging  int            // in flight for calls of Memberlist.Ping
 }
 
 // ackHandler is a kind of ping. It gets the events for the sequence numbers that it awaits.
 type ackHandler interface {
-	// onAck handles an ack. The kinds that embed look do not read in, and also take other signs of
+	// onAck handles an ack. The kinds that embed livenessCheck do not read in, and also take other signs of
 	// life here, with nil.
 	onAck(c *Core, now time.Time, in *swim.Message)
 	// onNack handles a peer's message that its indirect ping has got no ack.

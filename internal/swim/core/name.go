@@ -56,15 +56,15 @@ type claim struct {
 
 // claimedElsewhere handles an alive message for m from another address than the known one.
 func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port uint16) {
-	former := formerAt(m, swim.AddrPort(a.Addr, port))
-	byFormer := former != nil
+	old := oldAddressCheckAt(m, swim.AddrPort(a.Addr, port))
+	byFormer := old != nil
 	switch {
 	case m == c.self:
-		c.rival.handleClaim(c, now, a, port)
+		c.conflictCheck.handleClaim(c, now, a, port)
 	case byFormer && !c.supersedes(a, m):
 		// an old update from the time before the name moved
-	case byFormer && !former.left && (former.key == nil || c.credentialOf(a.Vsn).signedBy(former.key)):
-		former.handleClaim(c, now, a, port)
+	case byFormer && !old.left && (old.key == nil || c.credentialOf(a.Vsn).signedBy(old.key)):
+		old.handleClaim(c, now, a, port)
 	case c.reclaimable(now, m):
 		c.moveName(now, m, a, port)
 	case !c.p.Has(swim.MechClaim):
@@ -75,7 +75,7 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 			cl.reserve(c, now, c.p.Reclaim)
 		}
 	case !m.Gone():
-		mayBeGone := m.State() == swim.Suspect || detailsOf(m).departure != nil
+		mayBeGone := m.State() == swim.Suspect || detailsOf(m).leaveCheck != nil
 		first := c.claims.of(m) == nil
 		if (mayBeGone || now.Sub(historyOf(m).answered) >= conflictPause) && c.rememberClaim(now, m, a, port) != nil {
 			c.checkOwner(now, m, a, port, first)
@@ -118,10 +118,10 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, first bool) {
 	switch r := detailsOf(m); {
 	case r.suspicion != nil && r.suspicion.accusedBy(c.p.Name):
-		if r.suspicion.look == nil {
+		if r.suspicion.finalProbe == nil {
 			c.awaitEnd(now, m) // the claim shortens the suspicion
 		}
-	case r.departure != nil:
+	case r.leaveCheck != nil:
 	case r.probe != nil:
 		if p := r.probe; first && c.p.ProbeInterval > 0 && !p.streamAnswered && p.deadline.Sub(now) > c.probeTime(now, m) {
 			p.giveUp(c)
@@ -230,12 +230,12 @@ func (c *Core) nameIsFree(now time.Time, m *member) {
 
 // moveName gives the name of m, which is dead or has left, to the node at another address.
 func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
-	f := &former{member: m, node: &m.Record().Node, left: m.State() == swim.Left, key: c.KeyOf(m.Name())}
+	f := &oldAddressCheck{member: m, node: &m.Record().Node, left: m.State() == swim.Left, key: c.KeyOf(m.Name())}
 	c.replace(now, m, a, port)
 	f.timer.Value = f
 	h := editHistory(m)
-	h.former, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
-	c.timers.Set(now, &f.timer, now.Add(formerPause))
+	h.oldAddressCheck, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
+	c.timers.Set(now, &f.timer, now.Add(oldAddressPause))
 }
 
 // replace makes a record m's, whatever incarnation and address m has had, and ends all claims to the name.
@@ -243,7 +243,7 @@ func (c *Core) replace(now time.Time, m *member, a *wire.Alive, port uint16) {
 	if to := swim.AddrPort(a.Addr, port); to != m.Addr() {
 		c.traceMove(m, m.Addr(), to)
 	}
-	c.forgetFormer(m)
+	c.endOldAddressCheck(m)
 	if cl := c.claims.of(m); cl != nil {
 		cl.forget(c)
 	}
@@ -254,8 +254,8 @@ func (c *Core) traceMove(m *member, from, to netip.AddrPort) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceReclaimed, Node: m.Name(), From: from.String(), To: to.String()})
 }
 
-// former is the node that had a name before the name moved.
-type former struct {
+// oldAddressCheck is the node that had a name before the name moved.
+type oldAddressCheck struct {
 	acksOnly
 	ping
 	member *member // the present owner
@@ -268,39 +268,39 @@ type former struct {
 }
 
 const (
-	// A former owner is asked formerAsked times whether it is back. The first pause is
-	// formerPause, and each further one twice as long: after 5 s, 15 s, 35 s, ... 315 s.
-	formerPause = 5 * time.Second
-	formerAsked = 6
+	// A former owner is asked oldAddressRounds times whether it is back. The first pause is
+	// oldAddressPause, and each further one twice as long: after 5 s, 15 s, 35 s, ... 315 s.
+	oldAddressPause  = 5 * time.Second
+	oldAddressRounds = 6
 
-	// formerAskers is how many members, on average, ask it each time.
-	formerAskers = 3
+	// oldAddressCheckers is how many members, on average, ask it each time.
+	oldAddressCheckers = 3
 )
 
-// formerAt returns the former owner of m's name if it had that address, or nil.
-func formerAt(m *member, at netip.AddrPort) *former {
-	if f := historyOf(m).former; f != nil && f.node.AddrPort() == at {
+// oldAddressCheckAt returns the former owner of m's name if it had that address, or nil.
+func oldAddressCheckAt(m *member, at netip.AddrPort) *oldAddressCheck {
+	if f := historyOf(m).oldAddressCheck; f != nil && f.node.AddrPort() == at {
 		return f
 	}
 	return nil
 }
 
 // onTimer asks the former owner again, or forgets it.
-func (f *former) onTimer(c *Core, now time.Time) {
-	if f.asked == formerAsked {
-		c.forgetFormer(f.member)
+func (f *oldAddressCheck) onTimer(c *Core, now time.Time) {
+	if f.asked == oldAddressRounds {
+		c.endOldAddressCheck(f.member)
 		return
 	}
 	f.asked++
-	c.timers.Set(now, &f.timer, now.Add(formerPause<<f.asked))
-	if !f.left && c.rng.IntN(max(1, c.table.Live())) < formerAskers {
+	c.timers.Set(now, &f.timer, now.Add(oldAddressPause<<f.asked))
+	if !f.left && c.rng.IntN(max(1, c.table.Live())) < oldAddressCheckers {
 		f.send(c, now)
 	}
 }
 
 // send pings the former owner by its name, because the address may belong to another
 // node by now.
-func (f *former) send(c *Core, now time.Time) {
+func (f *oldAddressCheck) send(c *Core, now time.Time) {
 	c.begin(&f.ping, f)
 	f.pinged = now
 	c.sendPing(f.node, f.seq)
@@ -308,7 +308,7 @@ func (f *former) send(c *Core, now time.Time) {
 
 // handleClaim handles the former owner's claim to the name. A forged claim must not take
 // the name from the present owner, so the former owner has to answer a ping.
-func (f *former) handleClaim(c *Core, now time.Time, a *wire.Alive, port uint16) {
+func (f *oldAddressCheck) handleClaim(c *Core, now time.Time, a *wire.Alive, port uint16) {
 	if f.claim == nil || a.Incarnation > f.claim.Incarnation {
 		cloned := cloneAlive(a, port)
 		f.claim = &cloned
@@ -320,7 +320,7 @@ func (f *former) handleClaim(c *Core, now time.Time, a *wire.Alive, port uint16)
 
 // onAck handles an ack of the former owner. If it has not claimed the name yet, it
 // may not know that it was declared dead. This node tells it, and it refutes.
-func (f *former) onAck(c *Core, now time.Time, in *swim.Message) {
+func (f *oldAddressCheck) onAck(c *Core, now time.Time, in *swim.Message) {
 	c.awaited.forget(in.Ack.SeqNo, f)
 	m, a := f.member, f.claim
 	if a == nil || !c.supersedes(a, m) {
@@ -328,17 +328,17 @@ func (f *former) onAck(c *Core, now time.Time, in *swim.Message) {
 		return
 	}
 	c.traceMove(m, m.Addr(), f.node.AddrPort())
-	c.forgetFormer(m)
+	c.endOldAddressCheck(m)
 	c.alive(now, m, a, a.Port)
 }
 
-func (c *Core) forgetFormer(m *member) {
-	f := historyOf(m).former
+func (c *Core) endOldAddressCheck(m *member) {
+	f := historyOf(m).oldAddressCheck
 	if f == nil {
 		return
 	}
 	c.end(&f.ping, f)
-	editHistory(m).former = nil
+	editHistory(m).oldAddressCheck = nil
 }
 
 // conflict tells users that a second address claims m's name.
@@ -349,13 +349,13 @@ func (c *Core) conflict(m *member, a *wire.Alive, port uint16) {
 		From: m.Record().Address(), To: other.Address(), N: int(m.State())})
 }
 
-// rival is another node with the name of this node. This node learns of it when it reads a
+// conflictCheck is another node with the name of this node. This node learns of it when it reads a
 // table that lists the other one, or when a member that has heard of both tells it.
 //
 // It may also be this node itself, before it was restarted at another address. So this
 // node raises its incarnation, to make its own record the newer one, and pings the other
 // address. Only an answer proves that there are two nodes.
-type rival struct {
+type conflictCheck struct {
 	acksOnly
 	node     *swim.Node // what it says about itself; nil if there was no claim
 	seq      uint32     // of the last ping to it
@@ -367,7 +367,7 @@ type rival struct {
 }
 
 // handleClaim handles an alive message that has this node's name and another address.
-func (r *rival) handleClaim(c *Core, now time.Time, a *wire.Alive, port uint16) {
+func (r *conflictCheck) handleClaim(c *Core, now time.Time, a *wire.Alive, port uint16) {
 	if a.Incarnation >= c.incarnation && !(r.answered && r.listed) {
 		c.renew(a.Incarnation)
 		c.announce(now)
@@ -396,7 +396,7 @@ func (r *rival) handleClaim(c *Core, now time.Time, a *wire.Alive, port uint16) 
 
 // onAck handles the proof that another node has this node's name. Users are told
 // which of the two the members list.
-func (r *rival) onAck(c *Core, _ time.Time, in *swim.Message) {
+func (r *conflictCheck) onAck(c *Core, _ time.Time, in *swim.Message) {
 	c.awaited.forget(in.Ack.SeqNo, r)
 	r.answered = true
 	if c.leaving {
@@ -414,21 +414,21 @@ func (r *rival) onAck(c *Core, _ time.Time, in *swim.Message) {
 // NameOwner returns the node that the members list under the name of this node, or nil if
 // no other node has the name, as far as this node knows.
 func (c *Core) NameOwner() *swim.Node {
-	if c.rival.answered && c.rival.listed {
-		return c.rival.node
+	if c.conflictCheck.answered && c.conflictCheck.listed {
+		return c.conflictCheck.node
 	}
 	return nil
 }
 
 // ReadOwnName learns from a table that this node has asked for whether the members list
 // another node under this node's name. from is the address of the node that sent the table.
-// What the rival says about itself counts only if this node knows no other member.
+// What the other node says about itself counts only if this node knows no other member.
 //
 // A single table may be wrong: when a name returns to its former owner, members that have
 // joined meanwhile go on with the other node. So the table does not count while members
 // ping this node.
 func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.NodeState) {
-	if c.self == nil || now.Sub(c.rival.listedSelf) < pingedLately*c.p.ProbeInterval {
+	if c.self == nil || now.Sub(c.conflictCheck.listedSelf) < pingedLately*c.p.ProbeInterval {
 		return
 	}
 	for i := range table {
@@ -442,7 +442,7 @@ func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.Node
 		}
 		at := swim.AddrPort(r.Addr, c.p.PortOf(r.Port))
 		if at != c.self.Addr() && (at != from || c.table.Live() == 1) {
-			c.rival.listed = true
+			c.conflictCheck.listed = true
 		}
 	}
 }
@@ -453,9 +453,9 @@ const pingedLately = 5
 
 // pingedByMember notes that a member has pinged this node, so that member lists it.
 func (c *Core) pingedByMember(now time.Time) {
-	c.rival.listedSelf, c.rival.listed = now, false
+	c.conflictCheck.listedSelf, c.conflictCheck.listed = now, false
 }
 
-func (f *former) count(*waits, uint32) {}
+func (f *oldAddressCheck) count(*waits, uint32) {}
 
-func (r *rival) count(*waits, uint32) {}
+func (r *conflictCheck) count(*waits, uint32) {}

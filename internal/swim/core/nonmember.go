@@ -12,7 +12,7 @@ import (
 // One forged packet can announce members at the address of a third party. So a member that this node knows
 // only from other members, or that has moved to another address, is unheard at first: as far as this node
 // knows, no member has had an answer from that address. An unheard member gets pings, because these are short,
-// and nothing else: no gossip, no helpers, no push/pull and no last look, and no search when it is dead. A
+// and nothing else: no gossip, no helpers, no push/pull and no final probe, and no search when it is dead. A
 // probe still tries a stream before the first accusation, because a firewall may drop UDP. A member becomes
 // heard in three ways:
 //
@@ -102,7 +102,7 @@ func (c *Core) setUnheard(m *member, unheard bool) {
 	if unheard && m.Local == nil {
 		m.Local = c.newcomer // saves an allocation for each newcomer
 	} else {
-		editDetails(m, func(r details) details { r.unheard, r.greeted = unheard, false; return r })
+		editDetails(m, func(r details) details { r.unheard, r.pinged = unheard, false; return r })
 	}
 	if unheard {
 		c.unheard++
@@ -140,21 +140,21 @@ func (c *Core) answeredUs(m *member) {
 	}
 }
 
-// greeting is a ping to an unheard member that would get gossip otherwise.
-type greeting struct {
+// reachabilityCheck is a ping to an unheard member that would get gossip otherwise.
+type reachabilityCheck struct {
 	acksOnly
 	ping
 	member *member
 }
 
-// greet sends an unheard member a ping. It returns false if the member has got one, or is
+// checkReachability sends an unheard member a ping. It returns false if the member has got one, or is
 // suspect and gets pings anyway.
-func (c *Core) greet(now time.Time, m *member) bool {
-	if m.State() != swim.Alive || keptDetails(m).greeted {
+func (c *Core) checkReachability(now time.Time, m *member) bool {
+	if m.State() != swim.Alive || keptDetails(m).pinged {
 		return false
 	}
-	editDetails(m, func(r details) details { r.greeted = true; return r })
-	g := &greeting{member: m}
+	editDetails(m, func(r details) details { r.pinged = true; return r })
+	g := &reachabilityCheck{member: m}
 	c.begin(&g.ping, g)
 	c.timers.Set(now, &g.timer, now.Add(c.p.ProbeTimeout))
 	// The member has just joined, so its PingDelegate may not be ready.
@@ -220,11 +220,11 @@ func (c *Core) handleGossip(now time.Time, from *swim.Endpoint, a *wire.Alive) {
 	}
 }
 
-func (g *greeting) onAck(c *Core, _ time.Time, _ *swim.Message) {
+func (g *reachabilityCheck) onAck(c *Core, _ time.Time, _ *swim.Message) {
 	c.end(&g.ping, g)
 	c.answeredUs(g.member)
 }
 
-func (g *greeting) onTimer(c *Core, _ time.Time) { c.end(&g.ping, g) }
+func (g *reachabilityCheck) onTimer(c *Core, _ time.Time) { c.end(&g.ping, g) }
 
-func (g *greeting) count(w *waits, _ uint32) { w.greetings++ }
+func (g *reachabilityCheck) count(w *waits, _ uint32) { w.reachabilityChecks++ }

@@ -29,7 +29,7 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 		return
 	}
 	if m.Ask && c.p.Identity.On {
-		c.answerInquiry(from, m)
+		c.answerRecordQuery(from, m)
 		return
 	}
 	listed := c.table.Find(m.SourceNode)

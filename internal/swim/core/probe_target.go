@@ -31,7 +31,7 @@ func (c *Core) probeRound(now, due time.Time) {
 		c.adjustHealth(-1)
 	}
 	if n := c.heal.InPlaceOfProbe(now); n != nil {
-		c.sendLostPing(now, n)
+		c.sendReconnectPing(now, n)
 	}
 	if c.awaitsLastRound(now) || c.health.SkipsRound(due) {
 		return

@@ -137,9 +137,9 @@ func TestMembersThatCameAndWentLeaveNothingBehind(t *testing.T) {
 			t.Errorf("%s: %d entries while the last minute is remembered", how, n)
 		}
 		pass(s, now, 5*time.Minute)
-		if w := s.awaited.waits(); s.table.Len() != 1 || s.Check() != nil || s.Queued() != 0 || w.probes+w.looks != 0 {
+		if w := s.awaited.waits(); s.table.Len() != 1 || s.Check() != nil || s.Queued() != 0 || w.probes+w.finalProbes != 0 {
 			t.Errorf("%s: %d entries, %d queued, %d probes, %d looks, %d streams, %d lost: %v",
-				how, s.table.Len(), s.Queued(), w.probes, w.looks, len(s.dials), len(s.heal.Members()), s.Check())
+				how, s.table.Len(), s.Queued(), w.probes, w.finalProbes, len(s.dials), len(s.heal.Members()), s.Check())
 		}
 	}
 }
@@ -223,7 +223,7 @@ func TestSequenceNumbersInUseAreSkipped(t *testing.T) {
 		n, numbers = numbers[0], numbers[1:]
 		return n
 	}
-	if first, second := s.awaitAck(&lostPing{}), s.awaitAck(&lostPing{}); first != 7 || second != 8 {
+	if first, second := s.awaitAck(&reconnectPing{}), s.awaitAck(&reconnectPing{}); first != 7 || second != 8 {
 		t.Errorf("numbers %d and %d", first, second)
 	}
 }

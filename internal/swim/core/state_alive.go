@@ -98,7 +98,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 	c.alive(now, m, a, c.p.PortOf(a.Port))
 	c.applyEarlyLeave(now, m)
 	if c.p.Identity.On && wire.HasIdentity(a.Vsn) && !c.keyed(m) {
-		c.inquire(now, m)
+		c.queryRecord(now, m)
 	}
 }
 
@@ -111,10 +111,10 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	if detailsOf(m).wireBroke {
 		editDetails(m, func(r details) details { r.wireBroke = false; return r })
 	}
-	c.endAlarm(m)
+	c.endCrashCheck(m)
 	c.accusationEnded(now, m, false)
 	c.endSuspicion(m)
-	if c.endDeparture(m) {
+	if c.endLeaveCheck(m) {
 		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
 	}
 	returned := c.heal.SeeksAt(a.Node, swim.AddrPort(a.Addr, port)) // then it has answered before
@@ -189,6 +189,6 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.notify(kind, m, was)
 	c.askNewcomer(now, m)
 	if resume && !moved {
-		c.resumeAlarm(now, m)
+		c.resumeCrashCheck(now, m)
 	}
 }

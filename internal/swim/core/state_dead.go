@@ -25,10 +25,10 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 	if !sp.declaredDead {
 		c.queueDead(now, m, c.p.Name)
 	}
-	if a := c.alarms.about(m); a != nil && a.broken {
+	if a := c.crashChecks.about(m); a != nil && a.broken {
 		editDetails(m, func(r details) details { r.wireBroke = true; return r })
 	}
-	c.endAlarm(m)
+	c.endCrashCheck(m)
 	c.accusationEnded(now, m, true)
 	c.endSuspicion(m)
 	c.markGone(now, m, swim.Dead)
@@ -100,11 +100,11 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, s
 		return
 	}
 	switch {
-	case detailsOf(m).departure != nil && incarnation <= m.Incarnation():
+	case detailsOf(m).leaveCheck != nil && incarnation <= m.Incarnation():
 		// m is leaving, and this is nothing new.
 	case from == m.Name():
 		c.hearLeave(now, m, incarnation, sender)
-	case now.Sub(historyOf(m).lookedAt) < c.p.ShortestAckTimeout():
+	case now.Sub(historyOf(m).finalProbeAt) < c.p.ShortestAckTimeout():
 		// No honest member declares m dead twice in that time, and each verdict costs the member a ping.
 	default:
 		c.endOldSuspicion(now, m, incarnation)
@@ -113,9 +113,9 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, s
 }
 
 // declaredDead handles another member's verdict that m, alive or suspect here, is dead.
-// It passes the verdict on and gives m a last look. An unheard member gets none, but it may
+// It passes the verdict on and gives m a final probe. An unheard member gets none, but it may
 // be a newcomer, and has the shortest suspicion timeout to refute. declaredDead ignores the
-// copies that arrive while the verdict spreads: each would begin another look, and m is
+// copies that arrive while the verdict spreads: each would begin another final probe, and m is
 // spared only MaxSpared times.
 func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from string) {
 	sp := detailsOf(m).suspicion
@@ -132,7 +132,7 @@ func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from s
 	if detailsOf(m).unheard {
 		sp.max = sp.min
 		c.awaitEnd(now, m)
-	} else if !c.startLastLook(now, m) {
+	} else if !c.startFinalProbe(now, m) {
 		c.bury(now, m, false)
 	}
 }

@@ -20,7 +20,7 @@ func (c *Core) handleSuspect(now time.Time, s *wire.Suspect) {
 	}
 	m := c.accused(s.Node)
 	if s.Ended {
-		c.alarms.askedAbout, c.alarms.askedAt = m, now
+		c.crashChecks.askedAbout, c.crashChecks.askedAt = m, now
 	}
 	if m == nil || m.Gone() {
 		return
@@ -54,7 +54,7 @@ func (c *Core) accused(name []byte) *member {
 type accusation struct {
 	incarnation uint32
 	from        string
-	witness     bool // from is a witness of a crash: see alarm
+	witness     bool // from is a witness of a crash: see crashCheck
 	ownProbe    bool // a probe of this node has failed
 }
 
@@ -70,7 +70,7 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 	}
 	resume := a.witness && c.brokenWireCounts(now, m, a.incarnation) // the accuser has an update of m that this node lacks
 	c.endOldSuspicion(now, m, a.incarnation)
-	if detailsOf(m).departure != nil {
+	if detailsOf(m).leaveCheck != nil {
 		return // m is leaving, so its silence proves nothing
 	}
 	if sp := detailsOf(m).suspicion; sp == nil {
@@ -78,7 +78,7 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 		c.queueUrgent(now, suspectUpdate(m, a), 0)
 		c.beginSuspicion(now, m, a.from, !a.witness).ownProbe = a.ownProbe
 	} else if sp.confirm(a.from) {
-		if sp.look == nil {
+		if sp.finalProbe == nil {
 			c.awaitEnd(now, m)
 		}
 		c.note(now, m, swim.Evidence{Kind: swim.EvidenceConfirmed, From: a.from, N: len(sp.confirmers), D: sp.timeLeft(now)})
@@ -90,7 +90,7 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 		c.addWitness(now, m, a.from)
 	}
 	if resume {
-		c.resumeAlarm(now, m)
+		c.resumeCrashCheck(now, m)
 	}
 }
 
@@ -102,7 +102,7 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 		return
 	}
 	incarnation = c.accusedIncarnation(m, incarnation)
-	if r := detailsOf(m); incarnation == m.Incarnation() && (r.suspicion != nil || r.departure != nil) {
+	if r := detailsOf(m); incarnation == m.Incarnation() && (r.suspicion != nil || r.leaveCheck != nil) {
 		return
 	}
 	if m == c.self {
@@ -111,7 +111,7 @@ func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
 	}
 	ask := c.mayAsk(now, m)
 	if !ask && !c.heard(now, m) {
-		return // m gets no reminder and no last look, so it would never learn of the suspicion
+		return // m gets no reminder and no final probe, so it would never learn of the suspicion
 	}
 	c.endOldSuspicion(now, m, incarnation)
 	c.table.SetIncarnation(m, incarnation)
@@ -140,7 +140,7 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string, followUp
 		}
 	}
 	if detailsOf(m).unheard {
-		sp.spared = MaxSpared // no last look
+		sp.spared = MaxSpared // no final probe
 	}
 	editDetails(m, func(r details) details { r.suspicion = sp; return r })
 	sp.timer.Value = suspicionTimer{m}
@@ -167,8 +167,8 @@ func (c *Core) endOldSuspicion(now time.Time, m *member, incarnation uint32) {
 	if incarnation <= m.Incarnation() {
 		return
 	}
-	c.endAlarm(m)
-	c.endDeparture(m)
+	c.endCrashCheck(m)
+	c.endLeaveCheck(m)
 	c.accusationEnded(now, m, false)
 	c.endSuspicion(m)
 }
@@ -178,8 +178,8 @@ func (c *Core) endSuspicion(m *member) {
 	if sp == nil {
 		return
 	}
-	if sp.look != nil {
-		sp.look.end(c)
+	if sp.finalProbe != nil {
+		sp.finalProbe.end(c)
 	}
 	if sp.check != nil {
 		sp.check.end(c)

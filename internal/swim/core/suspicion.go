@@ -42,14 +42,14 @@ type suspicion struct {
 	notBefore  time.Time     // the suspicion does not end before this time: see putOff
 	putOffLeft time.Duration // by how much it may still be put off
 
-	// Pings to the accused: see remind and lastLook.
-	remindAt time.Time
-	look     *lastLook   // in progress, or nil
-	check    *deathCheck // in progress, or nil
-	answered time.Time   // when the accused last answered a probe of this node
-	spared   int         // how often an answer has put off the end
+	// Pings to the accused: see remind and finalProbe.
+	remindAt   time.Time
+	finalProbe *finalProbe // in progress, or nil
+	check      *deathCheck // in progress, or nil
+	answered   time.Time   // when the accused last answered a probe of this node
+	spared     int         // how often an answer has put off the end
 
-	// Signs of a crash: see alarm.
+	// Signs of a crash: see crashCheck.
 	witnesses    []string  // the accusers that are witnesses
 	witnessedAt  time.Time // when there were witnessesNeeded of them, or zero
 	askVerdictAt time.Time // when to ask for their verdict, or zero
@@ -71,9 +71,9 @@ func (c *Core) strained() bool {
 	return 100*c.table.Count(swim.Suspect) > c.table.Len() || c.gossipIsBehind()
 }
 
-// mayRemind reports whether the accused gets reminders: only if it also gets a last look.
+// mayRemind reports whether the accused gets reminders: only if it also gets a final probe.
 func (s *suspicion) mayRemind(p *swim.Params) bool {
-	return p.Has(swim.MechRemind) && p.ProbeInterval > 0 && s.mayLook(p)
+	return p.Has(swim.MechRemind) && p.ProbeInterval > 0 && s.allowsFinalProbe(p)
 }
 
 // remind sends m the accusation with a ping, because its suspicion has outlasted the shortest
@@ -137,7 +137,7 @@ func (s *suspicion) deadline() time.Time {
 // timeLeft returns how long the accused still has to refute, for its evidence.
 func (s *suspicion) timeLeft(now time.Time) time.Duration {
 	end := s.deadline()
-	if s.look != nil { // confirmations do not move the end of a last look
+	if s.finalProbe != nil { // confirmations do not move the end of a final probe
 		end = s.timer.At()
 	}
 	return max(0, end.Sub(now))
@@ -157,14 +157,14 @@ func (s *suspicion) timeout() time.Duration {
 	return max(timeout, s.min)
 }
 
-// awaitEnd sets the timer of m's suspicion: to the next reminder, the last look or the end.
+// awaitEnd sets the timer of m's suspicion: to the next reminder, the final probe or the end.
 func (c *Core) awaitEnd(now time.Time, m *member) {
 	sp := detailsOf(m).suspicion
 	if sp.accusedBy(c.p.Name) && c.claims.of(m) != nil && sp.max > c.p.ShortestSuspicion(c.table.Len()) {
 		// The others may know the member at its new address already, and then none of them confirms.
 		sp.max = c.p.ShortestSuspicion(c.table.Len())
 	}
-	due := c.lookDue(m)
+	due := c.finalProbeDue(m)
 	if sp.mayRemind(&c.p) && sp.remindAt.Before(due) {
 		due = sp.remindAt
 	}
@@ -177,24 +177,24 @@ func (c *Core) awaitEnd(now time.Time, m *member) {
 // suspicionTimer handles the timer of a suspect.
 type suspicionTimer struct{ member *member }
 
-// onTimer reminds the suspect, takes the last look at it or, after that, declares it dead.
+// onTimer reminds the suspect, runs the final probe of it or, after that, declares it dead.
 func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 	m := t.member
 	sp := detailsOf(m).suspicion
-	if f := detailsOf(m).departure; f != nil {
-		// The departure decides, because m may not have been asked yet. Its end removes this timer.
-		c.timers.Set(now, &sp.timer, swim.MaxTime(now, f.expires).Add(departureMost))
+	if f := detailsOf(m).leaveCheck; f != nil {
+		// The leave check decides, because m may not have been asked yet. Its end removes this timer.
+		c.timers.Set(now, &sp.timer, swim.MaxTime(now, f.expires).Add(maxLeaveCheckTime))
 		return
 	}
 	if c.health.WaitsToHear(now) && c.claims.of(m) == nil {
 		c.timers.Set(now, &sp.timer, now.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout)))
 		return
 	}
-	if sp.look == nil {
+	if sp.finalProbe == nil {
 		if sp.capped > 0 && c.strained() {
 			sp.capped = 0
 		}
-		if now.Before(c.lookDue(m)) {
+		if now.Before(c.finalProbeDue(m)) {
 			if !sp.askVerdictAt.IsZero() && !now.Before(sp.askVerdictAt) {
 				c.askForVerdict(now, m)
 			}
@@ -204,7 +204,7 @@ func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 			c.awaitEnd(now, m)
 			return
 		}
-		if c.spareIfAnswered(now, m) || c.startLastLook(now, m) {
+		if c.spareIfAnswered(now, m) || c.startFinalProbe(now, m) {
 			return
 		}
 		if detailsOf(m).unheard && c.mayAskUnheard(now, m) {
@@ -220,13 +220,13 @@ func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 	}
 	if left := sp.start.Add(most).Sub(now); left > 0 && c.health.Starved() && !sp.refused {
 		// The refutation may wait in a queue. Those who confirmed may be starved too, so only the longest timeout binds.
-		if sp.look != nil && sp.declaredDead { // the verdict comes only once, so its look must go on
+		if sp.finalProbe != nil && sp.declaredDead { // the verdict comes only once, so its final probe must go on
 			c.timers.Set(now, &sp.timer, now.Add(min(left, c.p.ProbeInterval)))
-			sp.look.pingOverStream(c, now, now.Add(min(left, sp.min)), sp.look) // a refusal ends the wait
+			sp.finalProbe.pingOverStream(c, now, now.Add(min(left, sp.min)), sp.finalProbe) // a refusal ends the wait
 			return
 		}
-		if sp.look != nil {
-			sp.look.end(c)
+		if sp.finalProbe != nil {
+			sp.finalProbe.end(c)
 		}
 		sp.notBefore = now.Add(min(left, sp.min))
 		c.awaitEnd(now, m)

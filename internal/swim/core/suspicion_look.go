@@ -9,9 +9,9 @@ import (
 )
 
 // look asks one member directly whether it lives, with pings in packets and over streams. An
-// answer to any of them ends the look. A lastLook, a deathCheck and an alarm are looks: they
+// answer to any of them ends the final probe. A finalProbe, a deathCheck and a crash check are looks: they
 // differ in when they ping, and in what they conclude.
-type look struct {
+type livenessCheck struct {
 	ping    // all its pings have one number, and the timer says when to try again
 	member  *member
 	began   time.Time
@@ -20,8 +20,8 @@ type look struct {
 
 // start sends the first ping. owner contains l, and gets its acks and timer.
 // crashed says that a wire to m has broken, here or at a witness.
-func (l *look) start(c *Core, now time.Time, m *member, owner pingOwner, crashed bool) {
-	*l = look{member: m, began: now, timeout: c.ackTimeout(m)}
+func (l *livenessCheck) start(c *Core, now time.Time, m *member, owner pingOwner, crashed bool) {
+	*l = livenessCheck{member: m, began: now, timeout: c.ackTimeout(m)}
 	if crashed {
 		l.timeout = c.usualAckTimeout(m)
 	}
@@ -42,80 +42,80 @@ func (c *Core) pingAccused(m *member, seq uint32) {
 	}
 }
 
-// earlyStream returns how long a look that expects a crash waits for an ack before it tries a
+// earlyStream returns how long a check that expects a crash waits for an ack before it tries a
 // stream: 6 ms in a local network. So a living member usually gets no stream.
-func (l *look) earlyStream(c *Core) time.Duration {
+func (l *livenessCheck) earlyStream(c *Core) time.Duration {
 	return min(l.timeout/2, max(l.timeout/16, 2*c.roundTripOf(l.member).Average()))
 }
 
 // pingOverStream pings the member over a stream, unless the last one is still under way.
-func (l *look) pingOverStream(c *Core, now time.Time, deadline time.Time, owner dialHandler) {
+func (l *livenessCheck) pingOverStream(c *Core, now time.Time, deadline time.Time, owner dialHandler) {
 	if c.p.PingsOverStream(&l.member.Record().Node) && c.dials[l.stream] == nil {
 		l.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: l.member.Endpoint(), Seq: l.seq, Deadline: deadline}, owner)
 	}
 }
 
-// Before this node declares a member dead, it pings the member once more: the last look.
+// Before this node declares a member dead, it pings the member once more: the final probe.
 // It does so when a suspicion runs out, and when another member has declared the death.
 // If the ping is not answered, a stream or a second ping follows. The ping carries the
 // accusation, so that the member can refute in the ack. Gossip about the member does not
-// wait for the look.
+// wait for the final probe.
 //
 //	accused                                                   dead
 //	├──────────────────── suspicion ─────────────────────────────┤
 //	                                       ping ── stream ── end ┘
 //
-// The first looks end together with the suspicion, so they take no extra time. Another member's
+// The first final probes end together with the suspicion, so they take no extra time. Another member's
 // verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
 // sooner if the member's port refuses the stream. A starved node waits longer: see suspicionTimer.onTimer.
 //
 // A healthy member that a sick node has accused is spared if it answers. An answer to any probe since the
 // suspicion began counts as much.
 //
-// All suspicions of a member run out together. So every node pings, but only a few open their streams at once. The looks
+// All suspicions of a member run out together. So every node pings, but only a few open their streams at once. The final probes
 // of the others last until their turn, and usually end with the verdict of those few: see streamWait. A dead member
 // costs each node two pings, rarely a third. A starved node repeats the stream.
 
-// lastLook is the last ping before a member is declared dead.
-type lastLook struct {
+// finalProbe is the last ping before a member is declared dead.
+type finalProbe struct {
 	acksOnly
-	look
+	livenessCheck
 	streamAt time.Time // while the stream waits for this node's turn; otherwise zero
 }
 
-// lookers is how many members, on average, open the stream of a last look at once, besides the accusers.
-const lookers = 8
+// finalProbeDialers is how many members, on average, open the stream of a final probe of once, besides the accusers.
+const finalProbeDialers = 8
 
-// streamWait returns how long the stream of a last look at m waits for another node's verdict. That verdict replaces the
+// streamWait returns how long the stream of a final probe of m waits for another node's verdict. That verdict replaces the
 // stream only if the probes of several members have failed before it, because m may answer only over streams.
 func (c *Core) streamWait(now time.Time, m *member) time.Duration {
 	sp := detailsOf(m).suspicion
-	mayHaveCrashed := len(sp.witnesses) > 0 // then a refusal ends the look sooner
+	mayHaveCrashed := len(sp.witnesses) > 0 // then a refusal ends the final probe sooner
 	mayAnswer := len(sp.confirmers) < max(1, sp.k) || sp.spared > 0
 	earlyVerdict := sp.declaredDead && now.Before(sp.earliestVerdict(&c.p))
 	needsOwnProof := mayAnswer || earlyVerdict || c.keyed(m) // no liar may remove a member with a key that answers
 	if mayHaveCrashed || needsOwnProof || sp.accusedBy(c.p.Name) || !c.p.PingsOverStream(&m.Record().Node) {
 		return 0
 	}
-	return swim.Stagger(c.rng, c.table.Count(swim.Alive), lookers, c.p.ProbeTimeout)
+	return swim.Stagger(c.rng, c.table.Count(swim.Alive), finalProbeDialers, c.p.ProbeTimeout)
 }
 
 // MaxSpared is how often an answer can put off the end of one suspicion. A member that answers MaxSpared times
 // without a refutation loses too many packets to stay a member.
 const MaxSpared = 3
 
-// mayLook reports whether a last look can still spare the suspect.
-func (s *suspicion) mayLook(p *swim.Params) bool {
+// allowsFinalProbe reports whether a final probe can still spare the suspect.
+func (s *suspicion) allowsFinalProbe(p *swim.Params) bool {
 	return p.Has(swim.MechVerify) && s.spared < MaxSpared
 }
 
-// lookDue returns when the last look at m must begin, so that it ends together with the
-// suspicion. Without a look it returns the end.
-func (c *Core) lookDue(m *member) time.Time {
+// finalProbeDue returns when the final probe of m must begin, so that it ends together with the
+// suspicion. Without a final probe it returns the end.
+func (c *Core) finalProbeDue(m *member) time.Time {
 	sp := detailsOf(m).suspicion
 	due := sp.deadline()
-	if sp.mayLook(&c.p) {
-		due = due.Add(-c.lookTimeout(m))
+	if sp.allowsFinalProbe(&c.p) {
+		due = due.Add(-c.finalProbeTimeout(m))
 	}
 	return swim.MaxTime(sp.start, due)
 }
@@ -124,8 +124,8 @@ func (c *Core) lookDue(m *member) time.Time {
 func (c *Core) suspectAnswered(now time.Time, m *member) {
 	if sp := detailsOf(m).suspicion; sp != nil {
 		sp.answered = now
-		if sp.look != nil {
-			sp.look.onAck(c, now, nil)
+		if sp.finalProbe != nil {
+			sp.finalProbe.onAck(c, now, nil)
 		}
 	}
 }
@@ -134,37 +134,37 @@ func (c *Core) suspectAnswered(now time.Time, m *member) {
 // suspicion began: m is alive and has a refutation to send.
 func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 	sp := detailsOf(m).suspicion
-	if !sp.mayLook(&c.p) || !sp.answered.After(sp.start) {
+	if !sp.allowsFinalProbe(&c.p) || !sp.answered.After(sp.start) {
 		return false
 	}
 	c.startAnew(now, m, sp.answered)
 	return true
 }
 
-// startLastLook begins the last look at m, which must be suspect, unless one is in progress.
-// It returns false if m is to be declared dead without a look.
-func (c *Core) startLastLook(now time.Time, m *member) bool {
+// startFinalProbe begins the final probe of m, which must be suspect, unless one is in progress.
+// It returns false if m is to be declared dead without a final probe.
+func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 	sp := detailsOf(m).suspicion
-	if l := sp.look; l != nil {
-		if !l.streamAt.IsZero() { // the verdict has come for which the look has waited
+	if l := sp.finalProbe; l != nil {
+		if !l.streamAt.IsZero() { // the verdict has come for which the final probe has waited
 			c.timers.Set(now, &sp.timer, l.began.Add(l.timeout))
 		} else if l.stream == 0 && l.timer.Scheduled() { // a verdict has come, which may let the stream begin sooner
 			c.timers.Set(now, &l.timer, l.began.Add(l.streamAfter(c)))
 		}
 		return true
 	}
-	if !sp.mayLook(&c.p) {
+	if !sp.allowsFinalProbe(&c.p) {
 		return false
 	}
-	l := new(lastLook)
-	sp.look = l
+	l := new(finalProbe)
+	sp.finalProbe = l
 	l.start(c, now, m, l, sp.declaredDead && len(sp.witnesses) > 0)
 	end, wait := now.Add(l.timeout), c.streamWait(now, m)
 	if wait > 0 {
 		l.streamAt = now.Add(l.timeout/2 + wait)
 	}
 	if sp.declaredDead {
-		editHistory(m).lookedAt = now
+		editHistory(m).finalProbeAt = now
 		end = swim.MaxTime(end, sp.earliestVerdict(&c.p))
 	} else {
 		end = end.Add(wait)
@@ -175,8 +175,8 @@ func (c *Core) startLastLook(now time.Time, m *member) bool {
 	return true
 }
 
-// streamAfter returns how long a last look waits for an ack before it tries a stream.
-func (l *lastLook) streamAfter(c *Core) time.Duration {
+// streamAfter returns how long a final probe waits for an ack before it tries a stream.
+func (l *finalProbe) streamAfter(c *Core) time.Duration {
 	if detailsOf(l.member).suspicion.declaredDead && l.member.Record().Wired() && l.streamAt.IsZero() {
 		return l.earlyStream(c)
 	}
@@ -201,7 +201,7 @@ const maxVerdictWait = 10 * time.Second
 // onTimer tries a stream when the last ping is not answered in time. Halfway through the ack timeout
 // it sends a second ping, if it has tried the stream earlier or cannot try one yet. If a verdict
 // has to wait, one more ping follows just before the end.
-func (l *lastLook) onTimer(c *Core, now time.Time) {
+func (l *finalProbe) onTimer(c *Core, now time.Time) {
 	m := l.member
 	if now.Before(l.streamAt) {
 		c.pingAccused(m, l.seq)
@@ -224,11 +224,11 @@ func (l *lastLook) onTimer(c *Core, now time.Time) {
 	}
 }
 
-// shortenLastLook ends the wait of another member's verdict sooner, because there is a new sign of a
+// shortenFinalProbe ends the wait of another member's verdict sooner, because there is a new sign of a
 // crash. A host may refuse streams and still take packets, so the member has at least one ack timeout
 // after the accusation to refute.
-func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
-	l := sp.look
+func (c *Core) shortenFinalProbe(now time.Time, sp *suspicion) {
+	l := sp.finalProbe
 	if l == nil || !sp.declaredDead {
 		return
 	}
@@ -240,11 +240,11 @@ func (c *Core) shortenLastLook(now time.Time, sp *suspicion) {
 	sp.putOffLeft = min(sp.putOffLeft, c.p.ProbeInterval) // enough to read a refutation that waits in the socket
 }
 
-// onAck ends a last look because the member has answered a ping, and lets its
+// onAck ends a final probe because the member has answered a ping, and lets its
 // suspicion begin again.
-func (l *lastLook) onAck(c *Core, now time.Time, _ *swim.Message) {
+func (l *finalProbe) onAck(c *Core, now time.Time, _ *swim.Message) {
 	l.end(c)
-	c.endAlarm(l.member)
+	c.endCrashCheck(l.member)
 	c.ownerAnswered(now, l.member)
 	c.startAnew(now, l.member, now)
 }
@@ -259,7 +259,7 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 		sp.spared++
 	}
 	if sp.refused {
-		sp.putOffLeft = maxPutOff * sp.min // see shortenLastLook
+		sp.putOffLeft = maxPutOff * sp.min // see shortenFinalProbe
 	}
 	if sp.check != nil {
 		sp.check.end(c)
@@ -277,25 +277,25 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	}
 }
 
-func (l *lastLook) end(c *Core) {
+func (l *finalProbe) end(c *Core) {
 	c.end(&l.ping, l)
-	detailsOf(l.member).suspicion.look = nil
+	detailsOf(l.member).suspicion.finalProbe = nil
 }
 
-func (l *lastLook) onDialed(c *Core, now time.Time, result dialResult) {
+func (l *finalProbe) onDialed(c *Core, now time.Time, result dialResult) {
 	switch result {
 	case dialOK:
 		l.onAck(c, now, nil)
 	case dialRefused:
 		sp := detailsOf(l.member).suspicion
 		sp.refused = true
-		c.shortenLastLook(now, sp)
+		c.shortenFinalProbe(now, sp)
 	}
 }
 
-func (l *lastLook) count(w *waits, _ uint32) {
-	w.looks++
+func (l *finalProbe) count(w *waits, _ uint32) {
+	w.finalProbes++
 	if l.timer.Scheduled() {
-		w.lateLooks++
+		w.finalProbeTimers++
 	}
 }

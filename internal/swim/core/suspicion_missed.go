@@ -16,7 +16,7 @@ import (
 // timeout. If the port has refused the connection, it only lasts for RestartTolerance.
 type deathCheck struct {
 	acksOnly
-	look
+	livenessCheck
 	refused bool
 }
 
@@ -30,10 +30,10 @@ func (c *Core) deadByMerge(now time.Time, m *member, incarnation uint32) {
 	if sp == nil || incarnation < m.Incarnation() || !c.p.Has(swim.MechChecksum) {
 		return
 	}
-	if sp.check != nil || sp.look != nil || !sp.endsBy.IsZero() {
+	if sp.check != nil || sp.finalProbe != nil || !sp.endsBy.IsZero() {
 		return
 	}
-	d := &deathCheck{look: look{member: m}}
+	d := &deathCheck{livenessCheck: livenessCheck{member: m}}
 	sp.check, d.timer.Value = d, d
 	turn := c.p.ProbeTimeout / checksPerTimeout * time.Duration(c.table.Count(swim.Suspect)-1)
 	c.timers.Set(now, &d.timer, now.Add(c.p.ProbeTimeout+turn))
@@ -43,7 +43,7 @@ func (c *Core) deadByMerge(now time.Time, m *member, incarnation uint32) {
 func (d *deathCheck) onTimer(c *Core, now time.Time) {
 	m, sp := d.member, detailsOf(d.member).suspicion
 	switch {
-	case sp.look != nil || c.health.Overloaded() || c.health.Deaf():
+	case sp.finalProbe != nil || c.health.Overloaded() || c.health.Deaf():
 		d.end(c)
 	case d.seq == 0:
 		d.send(c, now)

@@ -18,7 +18,7 @@ import (
 //	   a     b ───► c ───► d     e
 //
 // A member that closes a wire on purpose sends a close notification first. A wire that is closed without a
-// close notification is broken, and raises an alarm: see alarm.go. A reset raises none, because firewalls send
+// close notification is broken, and starts a crash check: see alarm.go. A reset starts none, because firewalls send
 // resets, and neither does a wire through a proxy: see swim.PathOf.
 
 const (
@@ -183,7 +183,7 @@ func (c *Core) WireOpened(now time.Time, id swim.DialID, path swim.WirePath) (ke
 //
 // A member behind a NAT, or with several interfaces, connects from another host than it
 // announces. Its wire is accepted, because the member learns from it when this node crashes.
-// But that wire raises no alarm here, and never takes the place of another one.
+// But that wire raises no crash check here, and never takes the place of another one.
 func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim.DialID, swim.WirePath) {
 	m := c.table.Find(req.SourceNode)
 	w := &wireEnd{member: m, at: swim.AddrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
@@ -243,11 +243,11 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 	}
 	c.countBrokenWire(now, w.member)
 	// After a pause, this node may read a new process's refutation just before it sees the old
-	// process's wire end. That end must raise no alarm.
+	// process's wire end. That end must raise no crash check.
 	// So a crash within milliseconds after a refutation may be detected only after the suspicion timeout.
 	justRefuted := now.Sub(w.refuted) < c.p.ShortestAckTimeout()/10
 	if how == swim.WireClosed && w.path != swim.PathUnchecked && !w.unproven() && !justRefuted {
-		c.raiseAlarm(now, w.member, true)
+		c.startCrashCheck(now, w.member, true)
 	}
 }
 
@@ -286,7 +286,7 @@ func (c *Core) countBrokenWire(now time.Time, m *member) {
 func (c *Core) callOutToNeighbours(now time.Time) {
 	w := &c.wires
 	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
-		a, sp := c.alarms.about(b.member), detailsOf(b.member).suspicion
+		a, sp := c.crashChecks.about(b.member), detailsOf(b.member).suspicion
 		crashed := a != nil && a.refusals > 0 && sp != nil && len(sp.witnesses) > 1
 		return crashed || b.member.Gone() || now.Sub(b.at) > c.p.AlarmTime()+c.p.ProbeTimeout
 	})

@@ -71,7 +71,7 @@ func (p *Pacer) TransmitLimit() int { return transmit.Limit(p.params.RetransmitM
 
 // ManyHaveCrashed reports whether this node is spreading the update about a crash that has hit many members,
 // but fewer than half. Then gossip leaves out the accused, because it would otherwise miss some of the
-// living. An accused member that lives is told by the pings of witnesses and of last looks.
+// living. An accused member that lives is told by the pings of witnesses and of final probes.
 func (p *Pacer) ManyHaveCrashed() bool {
 	accused := p.accused()
 	return p.updates.crashRounds > 0 && ManySuspects <= accused && accused < p.table.Count(swim.Alive)

@@ -2,7 +2,7 @@
 // and the table has the signs of that. The core reports what happens, and asks before it accuses a member or declares it dead.
 //
 // Times are for the LAN settings. The shortest and the longest timeout are those of a suspicion: 4 and 24 s among 10 members,
-// 12 and 72 s among 1,000. A last look is the ping before a member is declared dead, and an alarm is the check after a broken
+// 12 and 72 s among 1,000. A final probe is the ping before a member is declared dead, and an alarm is the check after a broken
 // crash-detection connection. A node recovers with three acks in a row that take at most 333 ms, without a pause between them.
 // After an overload that takes 12 s at most. A probe of a failed member adds 6 s, or its whole time if nobody suspects that member yet.
 //
@@ -23,11 +23,11 @@
 //	Overloaded     Acks or pauses take over     No extra probes or push/pulls.         Recovery.
 //	(pace.go)      333 ms.                      Nobody is hidden for packet loss.
 //
-//	BackOff > 0    Acks or pauses take over     Probes are further apart. Probes       Recovery. Long last looks then
-//	(pace.go)      667 ms.                      and last looks wait up to 16 s.        begin anew.
+//	BackOff > 0    Acks or pauses take over     Probes are further apart. Probes       Recovery. Long final probes then
+//	(pace.go)      667 ms.                      and final probes wait up to 16 s.        begin anew.
 //
 //	Starved        A pause. Or Overloaded,      A suspect stays listed, unless its     Recovery, or the longest timeout and
-//	(pace.go)      with acks of 2 s, a score    port refuses connections.              one last look.
+//	(pace.go)      with acks of 2 s, a score    port refuses connections.              one final probe.
 //	               above 3, or fewer than       Gossip waits for further updates.      Recovery, or 9 s.
 //	               ten probes so far.           Crash-detection connections wait.      Recovery, or 6 s.
 //	                                            If Overloaded, two of three probes     Recovery.
