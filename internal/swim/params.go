@@ -40,7 +40,7 @@ type Params struct {
 	PauseTolerance   time.Duration // upper limit for the shortest suspicion; 0: no limit
 
 	Wires            int           // how many this node opens, at most MaxWires; never changes
-	RestartTolerance time.Duration // an alarm declares no member dead before this time
+	RestartTolerance time.Duration // a crash check declares no member dead before this time
 
 	// FlaggedIncarnation is the first incarnation of a node that announces flags. Zero means 1.
 	FlaggedIncarnation uint32

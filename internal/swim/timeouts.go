@@ -70,8 +70,8 @@ const cappedSize = 100
 // alarmIntervals is how many ProbeIntervals a member may be silent after its wires broke.
 const alarmIntervals = 2
 
-// AlarmTime returns how long an alarm lasts if the member is silent. It leaves time for the answer
-// to a ping at the end of RestartTolerance.
+// AlarmTime returns how long a crash check lasts if the member is silent. It leaves time for the
+// answer to a ping at the end of RestartTolerance.
 func (p *Params) AlarmTime() time.Duration {
 	return max(alarmIntervals*p.ProbeInterval, p.RestartTolerance+p.ProbeTimeout)
 }

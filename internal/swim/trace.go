@@ -40,7 +40,7 @@ const (
 	TraceRefused
 	// Node was declared dead because it has been silent since its wires broke. N is as above.
 	TraceVanished
-	// N members fail together, so alarms declare nobody dead for a while.
+	// N members fail together, so crash checks declare nobody dead for a while.
 	TraceManyCrashes
 	// The wire to Node broke, but Node lives.
 	TraceFalseAlarm

@@ -5,23 +5,41 @@
 // Files that begin with the same word belong together; read the one with the shortest name first. The protocol:
 //
 //	core, member             the state of the protocol, and what it keeps of one member
-//	message, dial, send      what comes in: messages, acks, and the ends of streams; what goes out
+//	message, send            what comes in, and what goes out
+//	ping, dial               how acks and the ends of TCP connections reach their handlers
 //	state*, self, leave*     which state a member is in; this node; leave messages
-//	probe*                   the failure detector: running a probe, choosing its target, answering pings
-//	suspicion*               how long a suspicion lasts; the check of a missed death; the last ping before a death
+//	probe*, relay            the failure detector: probes, their targets, answers, indirect pings
+//	suspicion                how long a suspicion lasts
 //	gossip*, zones           which updates are queued, and which members get it
 //	pushpull*                the exchange of tables
 //
 // What this library adds to it, in any order:
 //
-//	wires, crash check             idle streams to neighbours; the quick verdict when they break
+//	wires                    idle TCP connections for crash detection
 //	name                     two addresses claim one name
 //	nonmember                updates from unknown hosts, and members that may be invented
 //	identity*, sealing       members with keys of their own; encryption version 2
 //	notice                   which members users see, and why a member is in its state
-//	health, heal, loss, watch the actions for the parts of these names
-//	userping                 pings that the program asks for
+//	health, heal, loss       the actions for the parts of these names
 //	inspect, check           what a core believes, and its invariants
+//
+// Each kind of ping or dial is a type in a file of its name. It gets its events as an ackHandler, a
+// timerHandler or a dialHandler. The kinds besides probe and relay:
+//
+//	final_probe              the last ping before a member is declared dead
+//	crash_check              pings to a member that may have crashed
+//	death_check              pings to a suspect that is gone from another node's member list
+//	liveness_check           what those three have in common
+//	leave_check, own_leave   pings with the leave message of another member, and of this node
+//	old_address_check        pings to the former owner of a name
+//	conflict_check           a ping to another node with this node's name
+//	reachability_check       a ping to a joining node before it gets gossip
+//	record_query             pings that ask a member for its signed record
+//	reconnect_ping           a ping to a member that is gone
+//	loss_ping                a TCP ping to a member that loses packets
+//	heartbeat, user_ping     pings to a watched member; pings that the program waits for
+//	suspect_sync             a push/pull with a suspect
+//	list_repair              an anti-entropy sync because member lists differ
 //
 // What only counts, schedules or remembers is a part: a package beside this one, which owns its fields. A part
 // reads the settings and the table, gets the time, and returns a decision. It sends nothing and sets no timer.

@@ -8,8 +8,8 @@ import (
 )
 
 // gossipTargets returns random members for a round. Members dead for less than GossipToTheDeadTime
-// get updates too, because they may still refute. Unheard members get no gossip, and one of them gets a reachability check.
-// full says that the last packet had no room for all updates.
+// get updates too, because they may still refute. Unheard members get no gossip, and one of them
+// gets a reachability check. full says that the last packet had no room for all updates.
 func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 	pinged, packets := false, c.p.GossipNodes
 	if full && c.pacer.ManyHaveCrashed() {

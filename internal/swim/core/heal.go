@@ -30,13 +30,6 @@ func (c *Core) LostNames() (names []string) {
 // ClusterIDs returns the ids by which a lost member can tell that this node belongs to its cluster.
 func (c *Core) ClusterIDs() swim.ClusterIDs { return c.reconcile.ClusterIDs() }
 
-// reconnectPing is a ping to a lost member.
-type reconnectPing struct {
-	acksOnly
-	name string
-	sent time.Time
-}
-
 // setHealTimer sets the timer for the next step of the search.
 func (c *Core) setHealTimer(now time.Time) {
 	if t, due := &c.rounds[roundHeal], c.heal.Next(); due.IsZero() {
@@ -85,13 +78,6 @@ func (c *Core) pingLost(now time.Time) {
 	}
 	c.heal.Pinged(now)
 	c.setHealTimer(now)
-}
-
-func (c *Core) sendReconnectPing(now time.Time, n *swim.Node) {
-	c.awaited.forget(c.pings.lostSeq, c.pings.lost) // in case the last ping got no answer
-	c.pings.lost = &reconnectPing{name: n.Name, sent: now}
-	c.pings.lostSeq = c.awaitAck(c.pings.lost)
-	c.sendPing(n, c.pings.lostSeq)
 }
 
 // healThrough reports whether this node is joining again through a lost member on that host.
@@ -194,11 +180,3 @@ type Search interface {
 
 // Search returns the search for lost members and seeds. It is guarded like the core.
 func (c *Core) Search() Search { return &c.heal }
-
-func (p *reconnectPing) onAck(c *Core, now time.Time, in *swim.Message) {
-	delete(c.awaited, in.Ack.SeqNo)
-	c.heal.Answered(now, p.sent, p.name)
-	c.healRound(now)
-}
-
-func (p *reconnectPing) count(w *waits, _ uint32) { w.reconnectPings++ }

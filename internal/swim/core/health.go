@@ -126,8 +126,9 @@ func (c *Core) checkPause(now time.Time) {
 	}
 }
 
-// catchUp ends the waits that an overload has made long, if it has just ended. A final probe with a long timeout
-// begins anew, so that the member gets a ping and a stream from a node that can read the answer.
+// catchUp ends the waits that an overload has made long, if it has just ended. A final probe with a
+// long timeout begins anew, so that the member gets a ping and a stream from a node that can read
+// the answer.
 func (c *Core) catchUp(now time.Time) {
 	recovered := c.health.TakeRecovery()
 	if !recovered {

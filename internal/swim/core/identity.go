@@ -10,7 +10,7 @@ import (
 )
 
 // With Params.Identity, members have keys of their own, and only the holder of a member's key can change
-// its record. This file decides which records count. identity_inquiry.go asks a member when a record
+// its record. This file decides which records count. record_query.go asks a member when a record
 // is in doubt, and identity_signing.go has this node's own record.
 //
 // The core has no cryptography. The shell checks each signature and certificate before a step, and passes

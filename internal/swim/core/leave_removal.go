@@ -24,24 +24,8 @@ import (
 // and their packets must fit into the buffer of a socket.
 const leaveDirect = 128
 
-// tellRest sends the leave message to the members that sendLeave has not told.
-func (f *ownLeave) tellRest(c *Core, told []*member) {
-	if c.table.Live() <= leaveDirect {
-		f.listers = slices.DeleteFunc(slices.Clone(c.table.All()), (*member).Gone)
-		f.tellListers(c, told)
-	}
-}
-
 // RepeatLeave tells the members that have not asked yet once more, because a packet may have been lost.
 func (c *Core) RepeatLeave(time.Time) { c.ownLeave.tellListers(c, nil) }
-
-func (f *ownLeave) tellListers(c *Core, except []*member) {
-	for _, m := range f.listers {
-		if !slices.Contains(except, m) {
-			c.tellLister(m)
-		}
-	}
-}
 
 func (c *Core) tellLister(m *member) {
 	if c.selection.Allows(m.Name()) && (!c.p.Identity.On || c.keyed(m)) {
@@ -84,14 +68,6 @@ func (c *Core) introduceNewcomers(now time.Time, leaver *member) {
 	}
 }
 
-// tellNewcomer sends the leave message to a member that this node has learned of after tellRest.
-func (f *ownLeave) tellNewcomer(c *Core, m *member) {
-	if f.listers != nil && len(f.listers) < leaveDirect {
-		f.listers = append(f.listers, m)
-		c.tellLister(m)
-	}
-}
-
 func (c *Core) appendLeave(dst []byte) []byte {
 	return appendUpdate(dst, &update{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
 }
@@ -115,26 +91,6 @@ func (c *Core) passLeaveOn(now time.Time, m *member, sender netip.AddrPort) (wai
 	c.push(now, deadUpdate(m, m.Name()), 0)
 	c.wakeGossip(now)
 	return true
-}
-
-// hurryGossip ends that wait, because the member has not confirmed its leave message, and so may have told only a few.
-func (f *leaveCheck) hurryGossip(c *Core, now time.Time) {
-	if f.gossipWaits && mayRunOriginal(f.member) {
-		f.gossipWaits = false
-		c.queueDead(now, f.member, f.member.Name())
-	}
-}
-
-// pingedBy notes that m has got an ack with Left. That counts if the same packet brought the leave message.
-func (f *ownLeave) pingedBy(now time.Time, m *member, fx *swim.Effects) {
-	if !f.questioned.Equal(now) || f.listers == nil {
-		return
-	}
-	f.listers = slices.DeleteFunc(f.listers, func(other *member) bool { return other == m })
-	if len(f.listers) == 0 && f.removal != 0 {
-		fx.Completed = append(fx.Completed, swim.Completion{Ticket: f.removal, OK: true})
-		f.removal = 0
-	}
 }
 
 // AwaitRemoval returns a ticket that completes when each member has asked whether this node leaves, or zero if all

@@ -12,9 +12,6 @@ import (
 
 // This file acts on what package loss decides.
 
-// lossPing is the asker of a ping over a stream for package loss: its sequence number.
-type lossPing uint32
-
 // countLoss tells package loss how a probe has ended.
 func (c *Core) countLoss(now time.Time, p *probe, result probelog.Result) {
 	how := loss.NoAnswer
@@ -126,16 +123,5 @@ func (c *Core) showRecovered(now time.Time, m *member) {
 	if c.awaitsAnswer(m) { // otherwise flap damping holds m too
 		c.note(now, m, swim.Evidence{Kind: swim.EvidenceShown})
 		c.show(m)
-	}
-}
-
-func (s lossPing) onDialed(c *Core, now time.Time, result dialResult) {
-	seq := uint32(s)
-	c.loss.Dialed(now, seq, result == dialOK)
-	switch result {
-	case dialRefused:
-		c.loss.Refused(seq)
-	case dialSkipped:
-		c.loss.NotDialed(now, seq)
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// One forged packet can announce members at the address of a third party. So a member that this node knows
-// only from other members, or that has moved to another address, is unheard at first: as far as this node
-// knows, no member has had an answer from that address. An unheard member gets pings, because these are short,
-// and nothing else: no gossip, no helpers, no push/pull and no final probe, and no search when it is dead. A
-// probe still tries a stream before the first accusation, because a firewall may drop UDP. A member becomes
-// heard in three ways:
+// One forged packet can announce members at the address of a third party. So a member that this
+// node knows only from other members, or that has moved to another address, is unheard at first: as
+// far as this node knows, no member has had an answer from that address. An unheard member gets
+// pings, because these are short, and nothing else: no gossip, no helpers, no push/pull and no
+// final probe, and no search when it is dead. A probe still tries a stream before the first
+// accusation, because a firewall may drop UDP. A member becomes heard in three ways:
 //
 //   - The member answers this node. When this node would send it gossip for the first time,
 //     it sends a ping instead, and the gossip as soon as the ack arrives. So a newcomer gets
@@ -140,28 +140,6 @@ func (c *Core) answeredUs(m *member) {
 	}
 }
 
-// reachabilityCheck is a ping to an unheard member that would get gossip otherwise.
-type reachabilityCheck struct {
-	acksOnly
-	ping
-	member *member
-}
-
-// checkReachability sends an unheard member a ping. It returns false if the member has got one, or is
-// suspect and gets pings anyway.
-func (c *Core) checkReachability(now time.Time, m *member) bool {
-	if m.State() != swim.Alive || keptDetails(m).pinged {
-		return false
-	}
-	editDetails(m, func(r details) details { r.pinged = true; return r })
-	g := &reachabilityCheck{member: m}
-	c.begin(&g.ping, g)
-	c.timers.Set(now, &g.timer, now.Add(c.p.ProbeTimeout))
-	// The member has just joined, so its PingDelegate may not be ready.
-	c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: g.seq, Node: wire.Bytes(m.Name()), Bare: true}))
-	return true
-}
-
 // mayAskUnheard reports whether an unheard member gets one ping before it is removed. Usually gossip
 // tells it of the accusation and brings its refutation, but not while gossip is behind. Invented members
 // can cause that. So each host gets few such pings.
@@ -219,12 +197,3 @@ func (c *Core) handleGossip(now time.Time, from *swim.Endpoint, a *wire.Alive) {
 		c.ownLeave.tellNewcomer(c, c.table.Find(a.Node))
 	}
 }
-
-func (g *reachabilityCheck) onAck(c *Core, _ time.Time, _ *swim.Message) {
-	c.end(&g.ping, g)
-	c.answeredUs(g.member)
-}
-
-func (g *reachabilityCheck) onTimer(c *Core, _ time.Time) { c.end(&g.ping, g) }
-
-func (g *reachabilityCheck) count(w *waits, _ uint32) { w.reachabilityChecks++ }

@@ -20,7 +20,10 @@ import (
 // if earlier ones have not ended. So a dead target does not delay the next probe. Slow answers
 // do: see package health.
 
-// probe is a probe in flight.
+// probe is one run of the failure detector against one member. It begins in each ProbeInterval, or
+// when something else casts doubt on the member. It sends pings over UDP and, if the ack is late,
+// indirect pings and a TCP ping. An ack ends it. Otherwise it ends at its deadline, and the member
+// usually becomes suspect unless it has answered over TCP.
 type probe struct {
 	ping           // seq is that of the first ping
 	member         *member
@@ -404,5 +407,23 @@ func (p *probe) onDialed(c *Core, now time.Time, result dialResult) {
 func (p *probe) count(w *waits, seq uint32) {
 	if seq == p.seq { // and not its second ping
 		w.probes++
+	}
+}
+
+// directAckMayFollow reports whether an indirect ack may merely have overtaken the direct one, which is no sign of loss.
+func (p *probe) directAckMayFollow(c *Core, received time.Time) bool {
+	askedEarly := p.late.Sub(p.sent) < c.ackTimeout(p.member)
+	return askedEarly && received.Sub(p.sent) <= c.slowestAck(p.member)
+}
+
+// ackWait returns how long p waits for an ack after it has asked the helpers, whatever their nacks say.
+func (p *probe) ackWait(c *Core) time.Duration {
+	return max(2*c.ackTimeout(p.member), c.indirectWait(p.member))
+}
+
+// giveUp remembers a probe that ends without an ack. After a nack it does not, because then only the target is slow.
+func (p *probe) giveUp(c *Core) {
+	if p.nacks == 0 {
+		c.health.GiveUp(p.seq, p.sent)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// This file answers the pings of other members. probe_relay.go answers their requests for indirect pings.
+// This file answers the pings of other members. relay.go answers their requests for indirect pings.
 
 // gotHidden is Ack.Got for a member that flap damping hides. It only goes into the status of that member.
 const gotHidden = "hidden"

@@ -31,10 +31,3 @@ func (c *Core) usualAckTimeout(m *member) time.Duration {
 	}
 	return min(longest, max(c.p.ShortestAckTimeout(), c.health.Scale(rtt.Timeout())))
 }
-
-// giveUp remembers a probe that ends without an ack. After a nack it does not, because then only the target is slow.
-func (p *probe) giveUp(c *Core) {
-	if p.nacks == 0 {
-		c.health.GiveUp(p.seq, p.sent)
-	}
-}

@@ -19,7 +19,7 @@ import (
 
 // reap removes the members that have been gone for longer than GossipToTheDeadTime. It
 // never removes this node. The next call is due when the next member is, but at least a
-// second later, so that many leave checks together renumber the table only a few times.
+// second later, so that many departures together renumber the table only a few times.
 func (c *Core) reap(now time.Time) {
 	longest := time.Duration(-1) // how long a member that stays has been gone
 	c.table.RemoveGone(func(m *member) bool {

@@ -177,12 +177,13 @@ func (c *Core) awaitEnd(now time.Time, m *member) {
 // suspicionTimer handles the timer of a suspect.
 type suspicionTimer struct{ member *member }
 
-// onTimer reminds the suspect, runs the final probe of it or, after that, declares it dead.
+// onTimer reminds the suspect, starts its final probe or, after that, declares it dead.
 func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 	m := t.member
 	sp := detailsOf(m).suspicion
 	if f := detailsOf(m).leaveCheck; f != nil {
-		// The leave check decides, because m may not have been asked yet. Its end removes this timer.
+		// The leave check decides, because m may not have been asked yet. Its end removes this
+		// timer.
 		c.timers.Set(now, &sp.timer, swim.MaxTime(now, f.expires).Add(maxLeaveCheckTime))
 		return
 	}

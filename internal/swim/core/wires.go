@@ -17,9 +17,10 @@ import (
 //	   ┌───────────┐ ┌───────────┐
 //	   a     b ───► c ───► d     e
 //
-// A member that closes a wire on purpose sends a close notification first. A wire that is closed without a
-// close notification is broken, and starts a crash check: see alarm.go. A reset starts none, because firewalls send
-// resets, and neither does a wire through a proxy: see swim.PathOf.
+// A member that closes a wire on purpose sends a close notification first. A wire that is closed
+// without a close notification is broken, and starts a crash check: see crash_check.go. A reset
+// starts none, because firewalls send resets, and neither does a wire through a proxy: see
+// swim.PathOf.
 
 const (
 	// maxAccepted is how many wires of other members this node keeps. It leaves room for members
@@ -183,7 +184,7 @@ func (c *Core) WireOpened(now time.Time, id swim.DialID, path swim.WirePath) (ke
 //
 // A member behind a NAT, or with several interfaces, connects from another host than it
 // announces. Its wire is accepted, because the member learns from it when this node crashes.
-// But that wire raises no crash check here, and never takes the place of another one.
+// But that wire starts no crash check here, and never takes the place of another one.
 func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim.DialID, swim.WirePath) {
 	m := c.table.Find(req.SourceNode)
 	w := &wireEnd{member: m, at: swim.AddrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
@@ -243,7 +244,7 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 	}
 	c.countBrokenWire(now, w.member)
 	// After a pause, this node may read a new process's refutation just before it sees the old
-	// process's wire end. That end must raise no crash check.
+	// process's wire end. That end must start no crash check.
 	// So a crash within milliseconds after a refutation may be detected only after the suspicion timeout.
 	justRefuted := now.Sub(w.refuted) < c.p.ShortestAckTimeout()/10
 	if how == swim.WireClosed && w.path != swim.PathUnchecked && !w.unproven() && !justRefuted {

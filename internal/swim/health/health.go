@@ -1,21 +1,23 @@
 // Package health decides how far a node can trust what it observes. A probe that fails may be the prober's fault,
 // and the table has the signs of that. The core reports what happens, and asks before it accuses a member or declares it dead.
 //
-// Times are for the LAN settings. The shortest and the longest timeout are those of a suspicion: 4 and 24 s among 10 members,
-// 12 and 72 s among 1,000. A final probe is the ping before a member is declared dead, and an alarm is the check after a broken
-// crash-detection connection. A node recovers with three acks in a row that take at most 333 ms, without a pause between them.
-// After an overload that takes 12 s at most. A probe of a failed member adds 6 s, or its whole time if nobody suspects that member yet.
+// Times are for the LAN settings. The shortest and the longest timeout are those of a suspicion: 4
+// and 24 s among 10 members, 12 and 72 s among 1,000. A final probe is the ping before a member is
+// declared dead, and a crash check follows a broken crash-detection connection. A node
+// recovers with three acks in a row that take at most 333 ms, without a pause between them. After
+// an overload that takes 12 s at most. A probe of a failed member adds 6 s, or its whole time if
+// nobody suspects that member yet.
 //
 //	condition      what begins it               what it changes                        what ends it at the latest
 //
 //	Score > 0      A missing nack, a pause,     A probe lasts score+1 intervals.       Seven answered probes.
 //	(health.go)    or being accused.            Floods of broadcasts travel slower.
 //
-//	Grace          A timer runs over 50 ms      A probe or an alarm waits longer.      The wait ends after 2 s. Without the
+//	Grace          A timer runs over 50 ms      Probes and crash checks wait longer.   The wait ends after 2 s. Without the
 //	(pace.go)      late.                        The node asks nobody for a verdict.    verdict, the suspicion runs out.
 //
 //	IsPause        A timer runs over 500 ms     Probes begin anew.                     Eight pauses without an answer.
-//	(pace.go)      late.                        Alarms begin anew, and then need       The end of the suspicion; without
+//	(pace.go)      late.                        Crash checks begin anew, then need     The end of the suspicion; without
 //	                                            a refused connection.                  one, the second pause.
 //	                                            Suspicions end later.                  Two shortest timeouts in all.
 //	                                            Leave messages take effect later.      Two pauses.
@@ -24,7 +26,7 @@
 //	(pace.go)      333 ms.                      Nobody is hidden for packet loss.
 //
 //	BackOff > 0    Acks or pauses take over     Probes are further apart. Probes       Recovery. Long final probes then
-//	(pace.go)      667 ms.                      and final probes wait up to 16 s.        begin anew.
+//	(pace.go)      667 ms.                      and final probes wait up to 16 s.      begin anew.
 //
 //	Starved        A pause. Or Overloaded,      A suspect stays listed, unless its     Recovery, or the longest timeout and
 //	(pace.go)      with acks of 2 s, a score    port refuses connections.              one final probe.

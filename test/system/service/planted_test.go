@@ -77,7 +77,7 @@ var planted = []struct {
 		Old:  "if !lasts || r.Checksum() == 0 {",
 		New:  "if !lasts || r.Checksum() == 0 || unmended {",
 	}, {
-		File: "internal/swim/core/suspicion_missed.go",
+		File: "internal/swim/core/death_check.go",
 		Old:  "!c.p.Has(swim.MechChecksum) {",
 		New:  "!c.p.Has(swim.MechChecksum) || unmended {",
 	}}},

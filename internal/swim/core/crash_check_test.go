@@ -43,7 +43,8 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 	}
 }
 
-// A node that only checks a new neighbour cannot declare it dead. If gossip misses that node, it must ask.
+// A node that only checks a new neighbour cannot declare it dead. If gossip misses that node, it
+// must ask.
 func TestNodeWithoutABrokenWireAsksForTheVerdict(t *testing.T) {
 	for _, broken := range []bool{false, true} {
 		b := newLoadBench(t, 8, 0, nil)

@@ -10,7 +10,9 @@ import (
 // The pings in this file measure something for the program. No member is suspected because of them. Each method
 // returns a ticket, which is zero if maxPings are waiting already.
 
-// userPing is a ping that the program waits for.
+// userPing is a ping that the program waits for. It begins with a call of Ping or one of its
+// variants, and sends one direct or indirect ping. It ends, and completes its ticket, when the ack
+// arrives, the time is up or the packet cannot be sent.
 type userPing struct {
 	ping
 	ticket swim.Ticket
@@ -71,17 +73,6 @@ func (u *userPing) end(c *Core, how swim.Completion) {
 	c.fx.Completed = append(c.fx.Completed, how)
 }
 
-// Find returns the member with that name, which may be gone, or nil.
-func (c *Core) Find(name string) *swim.Node {
-	if m := c.table.Named(name); m != nil {
-		return &m.Record().Node
-	}
-	return nil
-}
-
-// maxPings bounds the calls of Ping that are in progress.
-const maxPings = 4096
-
 func (u *userPing) onAck(c *Core, _ time.Time, in *swim.Message) {
 	rtt := in.Received.Sub(u.sent)
 	u.end(c, swim.Completion{OK: true, RTT: rtt, Key: in.Key, Got: string(in.Ack.Got)})
@@ -100,3 +91,14 @@ func (u *userPing) onTimer(c *Core, _ time.Time) {
 }
 
 func (u *userPing) count(w *waits, _ uint32) { w.pings++ }
+
+// Find returns the member with that name, which may be gone, or nil.
+func (c *Core) Find(name string) *swim.Node {
+	if m := c.table.Named(name); m != nil {
+		return &m.Record().Node
+	}
+	return nil
+}
+
+// maxPings bounds the calls of Ping that are in progress.
+const maxPings = 4096

@@ -7,7 +7,10 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// suspectSync is a push/pull with a suspect. Regular push/pulls leave suspects out.
+// suspectSync is a push/pull with a suspect, which regular push/pulls leave out. It begins when the
+// suspect answers pings but its refutation does not arrive. It exchanges member lists over TCP, and
+// ends with the connection. Rounds do not wait for it, because the suspect may keep the connection
+// open on purpose.
 type suspectSync struct {
 	member *member
 	repeat bool // a second one follows if the member is still suspect

@@ -7,7 +7,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/watch"
 )
 
-// heartbeat pings a watched member.
+// heartbeat pings a watched member. It begins with the first watch of that member, and sends one
+// UDP ping in each interval unless the member is gone. Package watch judges the acks. The heartbeat
+// ends with the last watch.
 type heartbeat struct{ *watch.Heartbeat[timerHandler] }
 
 // Watch begins to watch another member that is alive or suspect. The watch is up at first.

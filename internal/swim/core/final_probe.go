@@ -8,53 +8,6 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// look asks one member directly whether it lives, with pings in packets and over streams. An
-// answer to any of them ends the final probe. A finalProbe, a deathCheck and a crash check are looks: they
-// differ in when they ping, and in what they conclude.
-type livenessCheck struct {
-	ping    // all its pings have one number, and the timer says when to try again
-	member  *member
-	began   time.Time
-	timeout time.Duration // the member's ack timeout at that time
-}
-
-// start sends the first ping. owner contains l, and gets its acks and timer.
-// crashed says that a wire to m has broken, here or at a witness.
-func (l *livenessCheck) start(c *Core, now time.Time, m *member, owner pingOwner, crashed bool) {
-	*l = livenessCheck{member: m, began: now, timeout: c.ackTimeout(m)}
-	if crashed {
-		l.timeout = c.usualAckTimeout(m)
-	}
-	l.timeout = max(l.timeout, c.slowestAck(m))
-	c.begin(&l.ping, owner)
-	c.pingAccused(m, l.seq)
-}
-
-// pingAccused pings m. If m is suspect, the ping carries the accusation or the verdict.
-func (c *Core) pingAccused(m *member, seq uint32) {
-	switch sp := detailsOf(m).suspicion; {
-	case sp == nil:
-		c.sendPing(&m.Record().Node, seq)
-	case sp.declaredDead:
-		c.sendWithPing(m, appendDead(c.fx.Buf, m, sp.declaredBy), seq)
-	default:
-		c.sendWithPing(m, appendSuspect(c.fx.Buf, m, c.p.Name), seq)
-	}
-}
-
-// earlyStream returns how long a check that expects a crash waits for an ack before it tries a
-// stream: 6 ms in a local network. So a living member usually gets no stream.
-func (l *livenessCheck) earlyStream(c *Core) time.Duration {
-	return min(l.timeout/2, max(l.timeout/16, 2*c.roundTripOf(l.member).Average()))
-}
-
-// pingOverStream pings the member over a stream, unless the last one is still under way.
-func (l *livenessCheck) pingOverStream(c *Core, now time.Time, deadline time.Time, owner dialHandler) {
-	if c.p.PingsOverStream(&l.member.Record().Node) && c.dials[l.stream] == nil {
-		l.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: l.member.Endpoint(), Seq: l.seq, Deadline: deadline}, owner)
-	}
-}
-
 // Before this node declares a member dead, it pings the member once more: the final probe.
 // It does so when a suspicion runs out, and when another member has declared the death.
 // If the ping is not answered, a stream or a second ping follows. The ping carries the
@@ -65,29 +18,36 @@ func (l *livenessCheck) pingOverStream(c *Core, now time.Time, deadline time.Tim
 //	├──────────────────── suspicion ─────────────────────────────┤
 //	                                       ping ── stream ── end ┘
 //
-// The first final probes end together with the suspicion, so they take no extra time. Another member's
-// verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
-// sooner if the member's port refuses the stream. A starved node waits longer: see suspicionTimer.onTimer.
+// The earliest final probes end together with the suspicion, so they take no extra time. Another
+// member's verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
+// sooner if the member's port refuses the stream. A starved node waits longer: see
+// suspicionTimer.onTimer.
 //
 // A healthy member that a sick node has accused is spared if it answers. An answer to any probe since the
 // suspicion began counts as much.
 //
-// All suspicions of a member run out together. So every node pings, but only a few open their streams at once. The final probes
-// of the others last until their turn, and usually end with the verdict of those few: see streamWait. A dead member
-// costs each node two pings, rarely a third. A starved node repeats the stream.
+// All suspicions of a member run out together. So every node pings, but only a few open their
+// streams at once. The final probes of the others last until their turn, and usually end with the
+// verdict of those few: see streamWait. A dead member costs each node two pings, rarely a third. A
+// starved node repeats the stream.
 
-// finalProbe is the last ping before a member is declared dead.
+// finalProbe is a suspect's last chance to answer. It begins shortly before the suspicion timeout,
+// or when another member declares the suspect dead. It sends a ping with the suspect or dead
+// message and, without an ack, a TCP ping or further UDP pings. An answer ends it and restarts the
+// suspicion timeout. Otherwise it ends with the suspicion: the member refutes or is declared dead.
 type finalProbe struct {
 	acksOnly
 	livenessCheck
 	streamAt time.Time // while the stream waits for this node's turn; otherwise zero
 }
 
-// finalProbeDialers is how many members, on average, open the stream of a final probe of once, besides the accusers.
+// finalProbeDialers is how many members, on average, open the stream of a final probe at once,
+// besides the accusers.
 const finalProbeDialers = 8
 
-// streamWait returns how long the stream of a final probe of m waits for another node's verdict. That verdict replaces the
-// stream only if the probes of several members have failed before it, because m may answer only over streams.
+// streamWait returns how long the stream of a final probe of m waits for another node's verdict.
+// That verdict replaces the stream only if the probes of several members have failed before it,
+// because m may answer only over streams.
 func (c *Core) streamWait(now time.Time, m *member) time.Duration {
 	sp := detailsOf(m).suspicion
 	mayHaveCrashed := len(sp.witnesses) > 0 // then a refusal ends the final probe sooner
@@ -198,9 +158,9 @@ func (s *suspicion) earliestVerdict(p *swim.Params) time.Time {
 // maxVerdictWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
 const maxVerdictWait = 10 * time.Second
 
-// onTimer tries a stream when the last ping is not answered in time. Halfway through the ack timeout
-// it sends a second ping, if it has tried the stream earlier or cannot try one yet. If a verdict
-// has to wait, one more ping follows just before the end.
+// onTimer tries a stream when the last ping is not answered in time. Halfway through the ack
+// timeout it sends a second ping, if it has tried the stream earlier or cannot try one yet. If a
+// verdict has to wait, one more ping follows just before the end.
 func (l *finalProbe) onTimer(c *Core, now time.Time) {
 	m := l.member
 	if now.Before(l.streamAt) {
@@ -224,9 +184,9 @@ func (l *finalProbe) onTimer(c *Core, now time.Time) {
 	}
 }
 
-// shortenFinalProbe ends the wait of another member's verdict sooner, because there is a new sign of a
-// crash. A host may refuse streams and still take packets, so the member has at least one ack timeout
-// after the accusation to refute.
+// shortenFinalProbe ends the wait of another member's verdict sooner, because there is a new sign
+// of a crash. A host may refuse streams and still take packets, so the member has at least one ack
+// timeout after the accusation to refute.
 func (c *Core) shortenFinalProbe(now time.Time, sp *suspicion) {
 	l := sp.finalProbe
 	if l == nil || !sp.declaredDead {

@@ -8,7 +8,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// relay is a ping that this node sends on behalf of another member, the requester.
+// relay is an indirect ping that this node sends for another member, the requester. It begins with
+// the request, and sends one ping to the target. If the ack is late, the requester gets the nack
+// that it may have asked for. The relay ends when it forwards the ack, or when it expires.
 type relay struct {
 	acksOnly
 	ping
@@ -77,13 +79,6 @@ func (r *relay) end(c *Core) {
 	c.pings.relaying--
 }
 
-// nackShare is the part of ProbeTimeout after which a helper without an ack sends a nack,
-// so that the nack arrives in time (Lifeguard, section IV-A, also uses 80 %).
-const nackShare = 0.8
-
-// maxRelays bounds the indirect pings in progress for others. Each lasts one ProbeTimeout, or a ProbeInterval for a slow target.
-const maxRelays = 1024
-
 // onAck forwards the ack to the requester.
 func (r *relay) onAck(c *Core, _ time.Time, _ *swim.Message) {
 	r.end(c)
@@ -91,3 +86,10 @@ func (r *relay) onAck(c *Core, _ time.Time, _ *swim.Message) {
 }
 
 func (r *relay) count(w *waits, _ uint32) { w.relays++ }
+
+// nackShare is the part of ProbeTimeout after which a helper without an ack sends a nack,
+// so that the nack arrives in time (Lifeguard, section IV-A, also uses 80 %).
+const nackShare = 0.8
+
+// maxRelays bounds the indirect pings in progress for others. Each lasts one ProbeTimeout, or a ProbeInterval for a slow target.
+const maxRelays = 1024

@@ -28,14 +28,14 @@ import (
 // no sign of life, because gossip may bring it after the crash: see brokenWireCounts.
 
 const (
-	// maxCrashChecks is how many crash checks a node has at the same time. A node that finds this many
-	// neighbours gone is probably cut off itself. When a fifth of 1,000 members crash, some
+	// maxCrashChecks is how many crash checks a node has at the same time. A node that finds this
+	// many neighbours gone is probably cut off itself. When a fifth of 1,000 members crash, some
 	// survivor needs more than 8 crash checks once in 100 times.
 	maxCrashChecks = 16
 
-	// Crash checks declare at most one in crashShare members dead within crashIntervals ProbeIntervals, or two
-	// members in a small cluster. If more fail together, a firewall may reject a whole zone. Then
-	// suspicions take their ordinary time.
+	// Crash checks declare at most one in crashShare members dead within crashIntervals
+	// ProbeIntervals, or two members in a small cluster. If more fail together, a firewall may
+	// reject a whole zone. Then suspicions take their ordinary time.
 	crashShare     = 4
 	crashIntervals = 10
 
@@ -45,7 +45,11 @@ const (
 	falseAlarmTime = 10 * time.Minute
 )
 
-// crashCheck is a final probe at a member that may have crashed.
+// crashCheck finds out whether a member has crashed. It begins when an idle TCP connection to the
+// member breaks without a close notification, or when another crash makes the member a neighbour.
+// It sends UDP and TCP pings with pauses that double, and a suspect message if the member refuses
+// the connection or stays silent. It ends when the member shows a sign of life, when the crash is
+// confirmed and the member is declared dead, or when its time is up.
 type crashCheck struct {
 	acksOnly
 	livenessCheck
@@ -98,9 +102,10 @@ func (c *Core) startCrashCheck(now time.Time, m *member, broken bool) {
 	a.schedule(c, now)
 }
 
-// brokenWireCounts reports whether a broken wire to m still counts when an update brings this incarnation of m. The wire
-// counts during the crash check and for AlarmTime after the verdict, if metadata changes can explain the higher incarnation.
-// An incarnation that is CallOutStep or more ahead comes from a call-out or a new process, and shows that m lives.
+// brokenWireCounts reports whether a broken wire to m still counts when an update brings this
+// incarnation of m. The wire counts during the crash check and for AlarmTime after the verdict, if
+// metadata changes can explain the higher incarnation. An incarnation that is CallOutStep or more
+// ahead comes from a call-out or a new process, and shows that m lives.
 func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bool {
 	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.CallOutStep {
 		return false
@@ -111,8 +116,8 @@ func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bo
 	return detailsOf(m).wireBroke && c.table.StateAge(now, m) < c.p.AlarmTime()
 }
 
-// resumeCrashCheck starts a crash check about the new incarnation of m. The evidence against the old one does not count,
-// because the update may come from a new process.
+// resumeCrashCheck starts a crash check of the new incarnation of m. The evidence against the
+// old one does not count, because the update may come from a new process.
 func (c *Core) resumeCrashCheck(now time.Time, m *member) {
 	if !c.mayAsk(now, m) {
 		return
@@ -159,8 +164,8 @@ func (a *crashCheck) verdictDue(p *swim.Params) (due time.Time, ok bool) {
 	return swim.MaxTime(a.began.Add(max(a.timeout, p.RestartTolerance)), sp.witnessedAt.Add(a.timeout*3/4)), true
 }
 
-// onTimer makes this node a witness or ends the crash check if the member has been silent for long enough. While
-// the crash check lasts, it pings the member again.
+// onTimer makes this node a witness or ends the crash check if the member has been silent for long
+// enough. While the crash check lasts, it pings the member again.
 func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
 	silenceMisleads := a.paused || c.health.Starved() || c.crashChecks.wiresAreReset(now)
@@ -206,8 +211,8 @@ func (a *crashCheck) testify(c *Core, now time.Time) {
 	}
 }
 
-// survivingNeighbours returns the neighbours that this node would have without the members that
-// its crash checks have accused. near are its neighbours already; beyond would take the empty places.
+// survivingNeighbours returns the neighbours that this node would have without the members that its
+// crash checks have accused. near are its neighbours already; beyond would take the empty places.
 func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 	for _, direction := range []int{following, preceding} {
 		found := 0
@@ -297,8 +302,8 @@ func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
 	return true
 }
 
-// tooManyCrashes reports whether more members seem to crash together than crash checks may declare dead.
-// The suspect m counts once, however often it has crashed.
+// tooManyCrashes reports whether more members seem to crash together than crash checks may declare
+// dead. The suspect m counts once, however often it has crashed.
 func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
 	all, recent := &c.crashChecks, c.crashChecks.recentCrashes(&c.p, now)
 	failing := c.table.Count(swim.Suspect) + len(recent)
@@ -338,7 +343,7 @@ func (c *Core) reportCrash(now time.Time, m *member) {
 	c.trace(swim.TraceEvent{Kind: trace, Node: m.Name(), N: seen})
 }
 
-// signOfLife ends the crash check about m, because m has sent a ping or answered a probe. At the
+// signOfLife ends the crash check of m, because m has sent a ping or answered a probe. At the
 // beginning of the crash check that does not count: the packet may be older than the crash.
 func (c *Core) signOfLife(now time.Time, m *member) {
 	if a := c.crashChecks.about(m); a != nil && now.Sub(a.began) > a.timeout/2 {
@@ -346,8 +351,8 @@ func (c *Core) signOfLife(now time.Time, m *member) {
 	}
 }
 
-// onAck ends a crash check because the member lives. The crash check does not count as false after a refusal,
-// a pause, or if it was resumed, because then a new process has probably started.
+// onAck ends a crash check because the member lives. The crash check does not count as false after
+// a refusal, a pause, or if it was resumed, because then a new process has probably started.
 func (a *crashCheck) onAck(c *Core, now time.Time, _ *swim.Message) {
 	c.endCrashCheck(a.member)
 	if !a.broken {
@@ -370,7 +375,7 @@ func (all *crashChecks) wiresAreReset(now time.Time) bool {
 	return now.Sub(all.falseAt[0]) < falseAlarmTime
 }
 
-// endCrashCheck ends the crash check about m, if there is one. A suspicion that it has caused goes on.
+// endCrashCheck ends the crash check of m, if there is one. A suspicion that it has caused goes on.
 func (c *Core) endCrashCheck(m *member) {
 	if a := c.crashChecks.about(m); a != nil {
 		c.end(&a.ping, a)
@@ -378,9 +383,10 @@ func (c *Core) endCrashCheck(m *member) {
 	}
 }
 
-// restartCrashChecks follows a pause of this process. Without crash checks, a crash that makes all members busy would wait for the
-// suspicion timeout. But only refusals after the pause count towards a verdict, because a new process may have started, and
-// whatever has paused this process may keep the member silent. A crash check that has accused nobody ends with its second pause.
+// restartCrashChecks follows a pause of this process. Without crash checks, a crash that makes all
+// members busy would wait for the suspicion timeout. But only refusals after the pause count
+// towards a verdict, because a new process may have started, and whatever has paused this process
+// may keep the member silent. A crash check that has accused nobody ends with its second pause.
 func (c *Core) restartCrashChecks(now time.Time) {
 	for _, a := range slices.Clone(c.crashChecks.active) {
 		if a.paused && !a.witness {

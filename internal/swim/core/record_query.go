@@ -19,8 +19,10 @@ import (
 // Only a node that receives the ping knows its number. So a liar cannot answer, unless it reads the member's packets.
 // It could guess one number in minutes. So an answer that takes the member's key away counts only if the next one does too.
 
-// recordQuery is the question to one member. It lasts one ProbeTimeout beyond its last ping, so a member gets one such
-// ping in that time at most, and one more after an answer without its key.
+// recordQuery asks a member for its signed record. It begins when a membership update about the
+// member lacks a valid signature, and sends up to recordQueryPings pings with Ask until one is
+// answered. It ends one ProbeTimeout after its last ping. So a member gets one such ping in that
+// time at most, and one more after an answer without its key.
 type recordQuery struct {
 	acksOnly
 	ping
@@ -32,7 +34,8 @@ type recordQuery struct {
 	doubted  bool        // the last answer lacked the member's key
 }
 
-// recordQueryPings is how many pings one doubtful record causes at most. As many follow an ack without the member's key.
+// recordQueryPings is how many pings one doubtful record causes at most. As many follow an ack
+// without the member's key.
 const recordQueryPings = 3
 
 // hearsay handles a record of m that m's key has not signed.
@@ -89,8 +92,8 @@ func (q *recordQuery) onTimer(c *Core, now time.Time) {
 	}
 }
 
-// TakeAnswer reports whether an ack with that number is the first answer to the last ping of a record query. So the
-// shell checks one signature for each ping at most.
+// TakeAnswer reports whether an ack with that number is the first answer to the last ping of a
+// record query. So the shell checks one signature for each ping at most.
 func (c *Core) TakeAnswer(seq uint32) bool {
 	q, ok := c.awaited[seq].(*recordQuery)
 	ok = ok && !q.answered
@@ -151,8 +154,8 @@ func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
 	}
 }
 
-// answerRecordQuery answers a ping with Ask. Only members get an answer, because it is many times as long as the
-// ping. An ack without the record would say that this node has no key.
+// answerRecordQuery answers a ping with Ask. Only members get an answer, because it is many times
+// as long as the ping. An ack without the record would say that this node has no key.
 func (c *Core) answerRecordQuery(from *swim.Endpoint, ping *wire.Ping) {
 	var to swim.Endpoint
 	if m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode); m != nil && c.self != nil {

@@ -6,7 +6,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// listRepair is the asker of the push/pull that repairList begins. It belongs to no round.
+// listRepair is an anti-entropy sync outside the regular rounds. It begins when the acks of probes
+// keep showing that the member lists differ. It compares the lists over TCP, and ends with the
+// connection.
 type listRepair struct{}
 
 // repairList handles m's ack that its member list differs: see reconcile.Reconciler.Differs.

@@ -1,0 +1,41 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// reachabilityCheck verifies the address of a joining node. It begins when a member that is not yet
+// verified would get gossip, and sends one ping instead. It ends with the ack, on which the member
+// gets that gossip, or after ProbeTimeout.
+type reachabilityCheck struct {
+	acksOnly
+	ping
+	member *member
+}
+
+// checkReachability sends an unheard member a ping. It returns false if the member has got one, or
+// is suspect and gets pings anyway.
+func (c *Core) checkReachability(now time.Time, m *member) bool {
+	if m.State() != swim.Alive || keptDetails(m).pinged {
+		return false
+	}
+	editDetails(m, func(r details) details { r.pinged = true; return r })
+	g := &reachabilityCheck{member: m}
+	c.begin(&g.ping, g)
+	c.timers.Set(now, &g.timer, now.Add(c.p.ProbeTimeout))
+	// The member has just joined, so its PingDelegate may not be ready.
+	c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: g.seq, Node: wire.Bytes(m.Name()), Bare: true}))
+	return true
+}
+
+func (g *reachabilityCheck) onAck(c *Core, _ time.Time, _ *swim.Message) {
+	c.end(&g.ping, g)
+	c.answeredUs(g.member)
+}
+
+func (g *reachabilityCheck) onTimer(c *Core, _ time.Time) { c.end(&g.ping, g) }
+
+func (g *reachabilityCheck) count(w *waits, _ uint32) { w.reachabilityChecks++ }

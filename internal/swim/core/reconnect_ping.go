@@ -1,0 +1,31 @@
+package core
+
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// reconnectPing looks for a member that is gone. It begins when package heal picks that member, and
+// sends one UDP ping. It ends with the ack, which lets package heal plan a push/pull, or when the
+// next reconnectPing replaces it.
+type reconnectPing struct {
+	acksOnly
+	name string
+	sent time.Time
+}
+
+func (c *Core) sendReconnectPing(now time.Time, n *swim.Node) {
+	c.awaited.forget(c.pings.lostSeq, c.pings.lost) // in case the last ping got no answer
+	c.pings.lost = &reconnectPing{name: n.Name, sent: now}
+	c.pings.lostSeq = c.awaitAck(c.pings.lost)
+	c.sendPing(n, c.pings.lostSeq)
+}
+
+func (p *reconnectPing) onAck(c *Core, now time.Time, in *swim.Message) {
+	delete(c.awaited, in.Ack.SeqNo)
+	c.heal.Answered(now, p.sent, p.name)
+	c.healRound(now)
+}
+
+func (p *reconnectPing) count(w *waits, _ uint32) { w.reconnectPings++ }
