@@ -146,7 +146,7 @@ func (p part) measure(origin string) error {
 	began := time.Now()
 	failed := cmd.Run()
 	log.Printf("%s has ended after %v", p.name, time.Since(began).Round(time.Second))
-	result := table(out.String())
+	result := strings.ReplaceAll(table(out.String()), "v0.7.0", "`hashicorp/memberlist`")
 	if result == "" {
 		return fmt.Errorf("%s: %w", p.name, cmp.Or(failed, errors.New("the command has printed no table")))
 	}

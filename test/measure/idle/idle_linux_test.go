@@ -24,7 +24,7 @@ var (
 
 // The rows of the table.
 const (
-	floor     = "floor"
+	floor     = "plain UDP ping"
 	library   = "this library"
 	underSerf = "with `serf`"
 	original  = "v0.7.0"

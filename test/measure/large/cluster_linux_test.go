@@ -37,6 +37,7 @@ type cluster struct {
 	program string
 	flags   []string // for each member
 	size    int
+	before  usage // the start
 
 	mu             sync.Mutex
 	members        []*member
@@ -47,7 +48,7 @@ type cluster struct {
 
 // startCluster returns when the last member has joined.
 func startCluster(t *testing.T, program string, size int, startPause time.Duration, flags ...string) *cluster {
-	c := &cluster{t: t, program: program, flags: flags, size: size, named: map[string]*member{}}
+	c := &cluster{t: t, program: program, flags: flags, size: size, before: readUsage(t), named: map[string]*member{}}
 	var readers sync.WaitGroup
 	t.Cleanup(func() {
 		c.killAll()

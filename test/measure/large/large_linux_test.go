@@ -74,6 +74,9 @@ func TestTable(t *testing.T) {
 	} {
 		for _, size := range library.sizes {
 			column := fmt.Sprintf("%s, %d members", library.name, size)
+			if *maxJoining == 0 {
+				column += ", no limit on joins"
+			}
 			t.Run(column, func(t *testing.T) {
 				c := startCluster(t, program.Build(memberPackage, library.flags...), size, library.startPause)
 				rows, atStart := runFaults(c, timing{rest: 30 * time.Second, between: 10 * time.Second})
@@ -102,18 +105,21 @@ func runFaults(c *cluster, pauses timing) (rows []row, atStart []string) {
 		rows = append(rows, row{name, fmt.Sprintf(format, args...)})
 		t.Logf("%s %s: %s", time.Now().Format(time.TimeOnly), name, rows[len(rows)-1].cell)
 	}
-	started := time.Now()
-	converged, missing := c.await(*patience, func(m *member) time.Time { return m.converged })
+	members := float64(c.size)
+	_, missing := c.await(*patience, func(m *member) time.Time { return m.converged })
 	if missing > 0 {
 		t.Fatalf("%d members do not list all others after %v, with %d false positives", missing, *patience, len(c.takeFalsePositives()))
 	}
-	add("converged after the last join", "%.1f s", max(0, converged.Sub(started).Seconds()))
+	start := readUsage(t).since(c.before)
+	add("start: until converged", "%.0f s", start.seconds)
+	add("start: CPU time for each member", "%.2f s", start.cpu/members)
+	add("start: CPU time of the busiest seed", "%.2f s", c.busiestSeed())
 
 	time.Sleep(pauses.rest / 2)
 	before := readUsage(t)
 	time.Sleep(pauses.rest / 2)
 	rest := readUsage(t).since(before)
-	add("cores at rest", "%.2f", rest.cpu/rest.seconds)
+	add("at rest: CPU time for each member in a second", "%.1f ms", 1000*rest.cpu/rest.seconds/members)
 	atStart = c.takeFalsePositives()
 
 	var stopped []*member
@@ -133,9 +139,10 @@ func runFaults(c *cluster, pauses timing) (rows []row, atStart []string) {
 		}
 		add(fault.name+": all know", "%.2f s", known.Sub(began).Seconds())
 		time.Sleep(time.Until(began.Add(pauses.between)))
-		cost, members := readUsage(t).since(before).beyond(rest), float64(c.size)
-		add(fault.name+": extra UDP packets for each member", "%.0f", cost.packets/members)
-		add(fault.name+": extra TCP connections for each member", "%.2f", cost.connections/members)
+		cost := readUsage(t).since(before).beyond(rest)
+		add(fault.name+": extra CPU time for each member", "%.0f ms", 1000*cost.cpu/members)
+		t.Logf("each member has sent %.0f more UDP packets, and opened %.2f more TCP connections",
+			cost.packets/members, cost.connections/members)
 	}
 	if n := c.listsOf(stopped); n > 0 {
 		t.Errorf("%d members list a stopped member again", n)

@@ -1,6 +1,7 @@
 package large
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strconv"
@@ -17,8 +18,19 @@ type usage struct {
 	connections float64 // TCP connections tried
 }
 
+const ticksPerSecond = 100
+
+// busiestSeed returns the most seconds of CPU time that a seed has used.
+func (c *cluster) busiestSeed() (most float64) {
+	const user, system = 13, 14 // columns
+	for _, m := range c.running()[:seeds] {
+		stat := fieldsOfLines(c.t, fmt.Sprintf("/proc/%d/stat", m.process.Pid), "")[0]
+		most = max(most, number(c.t, stat[user])+number(c.t, stat[system]))
+	}
+	return most / ticksPerSecond
+}
+
 func readUsage(t *testing.T) usage {
-	const ticksPerSecond = 100
 	ticks := fieldsOfLines(t, "/proc/stat", "cpu ")[0]
 	busy := 0.0
 	for _, column := range []int{1, 2, 3, 6, 7} { // user, nice, system, irq, softirq
