@@ -35,6 +35,11 @@ import (
 // or when another member declares the suspect dead. It sends a ping with the suspect or dead
 // message and, without an ack, a TCP ping or further UDP pings. An answer ends it and restarts the
 // suspicion timeout. Otherwise it ends with the suspicion: the member refutes or is declared dead.
+//
+// After a forged dead message, a member has three quarters of the minimum suspicion timeout to
+// answer, and 10 s at most. A forged crash confirmation shortens that to ProbeTimeout, and a port
+// that refuses TCP can shorten it further. A member that answers later is removed until it refutes.
+// Forged dead messages make a node ping the member ten times a second at most.
 type finalProbe struct {
 	acksOnly
 	livenessCheck

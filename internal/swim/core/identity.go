@@ -15,6 +15,17 @@ import (
 //
 // The core has no cryptography. The shell checks each signature and certificate before a step, and passes
 // on only those that are right. So each signature that the core sees fits the key in the same message.
+//
+// A malicious member can hide a crash by forging acks to indirect pings. Among up to IndirectChecks
+// + 2 members that lasts as long as the attack, unless the connections for crash detection close,
+// and the member cannot return at another address with its key. A replayed record of a forgotten
+// member lists it until it fails again or a new process claims the name, and flap damping counts
+// these failures.
+//
+// Without Require, a member that has no certificate can be removed if its clock is over 29 s ahead.
+// If a member restarts with a clock behind its last start, replayed records and leave messages of
+// its former process count until it refutes them. A member whose UDP is blocked cannot show a new
+// key at its old address, unless the new certificate lasts longer.
 
 // credential is a wire.Credential as this node rates it.
 type credential struct {

@@ -38,6 +38,9 @@ import (
 // sends it back to the member with a ping; exitCheck may add a TCP ping. The member counts as left
 // when it confirms the message, its process has ended or the time is up. A refutation ends the
 // check too, and the member stays.
+//
+// If the refutation of a healthy member is lost or comes too late, the member is missing until
+// gossip or a push/pull brings another copy.
 type leaveCheck struct {
 	acksOnly
 	ping
@@ -175,6 +178,10 @@ func (c *Core) endLeaveCheck(m *member) bool {
 
 // exitCheck is the part of a leave check that looks for the end of the member's process. It is zero
 // if there is no check.
+//
+// If a firewall rejects TCP connections to the member, a forged leave message gives it little time.
+// It must answer one of two pings within 12 ms in a LAN, or four round trips if that is longer.
+// Otherwise it is removed until it refutes.
 type exitCheck struct {
 	began    time.Time
 	until    time.Time // when the leave check asks for the last time

@@ -86,6 +86,8 @@ func (c *Core) pingStale(now time.Time, m *member) {
 
 // checkSilentStale treats a stale member that is silent, and that another node does not list, like
 // a dead entry of that node's table. The entry itself may have been reaped long ago.
+//
+// A member that is long gone is therefore reported as failed, even if it has left.
 func (c *Core) checkSilentStale(now time.Time) {
 	for name, ok := c.reconcile.Stale.NextSilent(now); ok; name, ok = c.reconcile.Stale.NextSilent(now) {
 		if m := c.table.Named(name); m != nil {

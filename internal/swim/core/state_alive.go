@@ -14,6 +14,9 @@ import (
 // This file handles the message that a member is alive.
 
 // handleAlive handles the message that a member is alive at an incarnation.
+//
+// Any node may pass on a refutation, so without identities forged ones keep a crashed member
+// listed. Forged protocol versions can stay until the next push/pull with that member.
 func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	m := c.table.Find(a.Node)
 	if m == nil {

@@ -284,6 +284,10 @@ func (c *Core) countBrokenWire(now time.Time, m *member) {
 // reset for a crash. A firewall may now reject everything, so that this
 // node would not hear the accusation. The neighbours get the refutation directly, because they
 // decide. A wire does not count if another witness confirms that its member has crashed.
+//
+// If this node cannot send at that moment either, the exit of such a proxy is reported as a crash:
+// after about 0.15 s if the port refuses connections, and otherwise after 2 s. After a short outage
+// this node is listed again within about a second. RestartTolerance hides such an outage.
 func (c *Core) callOutToNeighbours(now time.Time) {
 	w := &c.wires
 	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
