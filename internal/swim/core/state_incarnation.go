@@ -22,12 +22,12 @@ import (
 // For all updates about this node the limit lies between the two. So this node refutes each accusation
 // that another member believes, and that member believes the refutation, even if their clocks
 // differ by almost ownRoom seconds.
+//
+// After a forged message at the limit, the member's new metadata and its leave message can be
+// ignored for a minute, and its death for a second. If its program calls UpdateNode more than once
+// a second, the incarnation outruns the limit, and the others ignore its updates and refutations
+// until the limit has caught up. Meanwhile it stays a member if it answers pings.
 const (
-	//
-	// After a forged message at the limit, the member's new metadata and its leave message can be
-	// ignored for a minute, and its death for a second. If its program calls UpdateNode more than once
-	// a second, the incarnation outruns the limit, and the others ignore its updates and refutations
-	// until the limit has caught up. Meanwhile it stays a member if it answers pings.
 	maxJump    = 1 << 22
 	refuteRoom = 60
 	ownRoom    = refuteRoom / 2
