@@ -32,6 +32,8 @@ builds:
       - windows_amd64
       - windows_arm64
 
+# macOS quarantines an archive from a browser, and refuses to run its command. Users must download
+# it with curl, or run "xattr -d com.apple.quarantine memberlist".
 archives:
   - wrap_in_directory: true
     format_overrides:
