@@ -24,8 +24,10 @@ const (
 	batchPause = 200 * time.Millisecond
 	burst      = 8
 
-	// A process that wakes late sends up to maxOverdue packets at once. So it keeps the normal pace
-	// although timers are inexact, or a CPU limit stops it for most of every 100 ms.
+	// A process that wakes late makes up for up to maxOverdue packets of the normal pace. So it keeps
+	// that pace although a CPU limit stops it for most of every 100 ms. Of the quick pace it makes up
+	// only for the last fullPause, because on a busy CPU longer bursts exceed maxWrites. Digests and
+	// acks are then dropped too, and the cluster stays slow.
 	maxOverdue = 20
 )
 
@@ -85,7 +87,10 @@ func (o *outbox) take(now time.Time, room int) []byte {
 	clear(o.records[:n])
 	o.records, o.costs = o.records[n:], o.costs[n:]
 	pause := o.pace.pause()
-	o.slot = swim.MaxTime(o.slot, now.Add(-maxOverdue*pause)).Add(pause)
+	if now.Sub(o.slot) > fullPause {
+		pause = fullPause
+	}
+	o.slot = swim.MaxTime(o.slot, now.Add(-maxOverdue*fullPause)).Add(pause)
 	if o.slot.After(now) {
 		o.slot = now
 	}

@@ -89,6 +89,26 @@ func TestProcessThatWakesLateKeepsTheNormalPace(t *testing.T) {
 	}
 }
 
+func TestBusyCPUCausesNoLongBurstAtTheQuickPace(t *testing.T) {
+	for late, most := range map[time.Duration]uint64{5 * time.Millisecond: 5, 20 * time.Millisecond: 8, 90 * time.Millisecond: 22} {
+		c, now := coreThatSent()
+		for c.send(now, make([]byte, 900)) {
+		}
+		c.step(now)
+		o := &c.outbox
+		o.pace = quickPace
+		before := o.taken()
+		now = now.Add(late)
+		for due, _ := o.due(c.room); !due.After(now); due, _ = o.due(c.room) {
+			o.take(now, c.room)
+		}
+		least := uint64(late / fullPause)
+		if got := o.taken() - before; got < least || got > most {
+			t.Errorf("%d packets leave at once after %v, want %d to %d", got, late, least, most)
+		}
+	}
+}
+
 // The links carry the slow pace, and not the quick one.
 func TestSlowLinksLoseNothing(t *testing.T) {
 	testkit.Long(t)
