@@ -116,7 +116,7 @@ func (c *Case) settle(cluster *Cluster, p *swim.Params, r *Result) (rule string,
 	return "quiet", cluster.checkRest()
 }
 
-// oldUpdateTime returns how long suspicions, last looks and old addresses from before the
+// oldUpdateTime returns how long suspicions, final probes and old addresses from before the
 // end of the faults can still matter.
 func oldUpdateTime(p *swim.Params, nodes int) time.Duration {
 	_, _, longest := p.SuspicionTimes(nodes)

@@ -114,7 +114,7 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 	if l := sp.finalProbe; l != nil {
 		k.finalProbes++
 		if l.member != m || c.awaited[l.seq] != l {
-			k.broken.Add("the last look at %q is lost", m.Name())
+			k.broken.Add("the final probe of %q is lost", m.Name())
 		}
 	} else if detailsOf(m).leaveCheck == nil && !k.endsInTime(sp) {
 		k.broken.Add("the suspicion of %q ends at %v, not at its deadline %v", m.Name(), sp.timer.At(), sp.deadline())
@@ -169,7 +169,7 @@ func (k *checker) probes() {
 		k.broken.Add("%d members are being probed by %d probes", k.probed, k.waits.probes)
 	}
 	if k.finalProbes != k.waits.finalProbes {
-		k.broken.Add("%d suspects have a last look, of which %d are out", k.finalProbes, k.waits.finalProbes)
+		k.broken.Add("%d suspects have a final probe, of which %d are out", k.finalProbes, k.waits.finalProbes)
 	}
 }
 
@@ -178,12 +178,12 @@ func (k *checker) wires() {
 	c := k.c
 	accepted := c.wires.accepted()
 	if opened := len(c.wires.ends) - accepted; opened > c.p.Wires || accepted > maxAccepted || len(c.crashChecks.active) > maxCrashChecks {
-		k.broken.Add("%d wires opened, %d accepted, %d alarms", opened, accepted, len(c.crashChecks.active))
+		k.broken.Add("%d wires opened, %d accepted, %d crash checks", opened, accepted, len(c.crashChecks.active))
 	}
 	for _, a := range c.crashChecks.active {
 		m := a.member
 		if m.Gone() || m.Incarnation() != a.incarnation || detailsOf(m).leaveCheck != nil || c.awaited[a.seq] != a {
-			k.broken.Add("the alarm about %q has outlived its reason", m.Name())
+			k.broken.Add("the crash check of %q has outlived its reason", m.Name())
 		}
 	}
 }
@@ -242,7 +242,7 @@ func (k *checker) bounds() {
 		k.broken.Add("%d messages queued about %d members", c.Queued(), c.table.Len())
 	}
 	if len(c.dials) > w.probes+w.finalProbes+k.deathChecks+w.leaveChecks+len(c.crashChecks.active)+c.loss.Len()+maxStreams {
-		k.broken.Add("%d streams for %d probes and %d last looks", len(c.dials), w.probes, w.finalProbes)
+		k.broken.Add("%d streams for %d probes and %d final probes", len(c.dials), w.probes, w.finalProbes)
 	}
 	if len(c.claims) > maxClaims {
 		k.broken.Add("%d claims", len(c.claims))
@@ -277,7 +277,7 @@ func (c *Core) CheckRest() error {
 	// Only answers of others can improve a health score.
 	unwell := c.health.Score() > 0 && c.table.Live() > 1
 	if w := c.awaited.waits(); c.Queued() > 0 || w.relays+w.pings+w.finalProbes+w.leaveChecks > 0 || unwell {
-		return fmt.Errorf("still has %d messages queued, %d relays, %d pings, %d last looks, %d departures, health score %d",
+		return fmt.Errorf("still has %d messages queued, %d relays, %d pings, %d final probes, %d leave checks, health score %d",
 			c.Queued(), w.relays, w.pings, w.finalProbes, w.leaveChecks, c.health.Score())
 	}
 	return nil

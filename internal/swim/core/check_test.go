@@ -57,7 +57,7 @@ func TestCheckNotices(t *testing.T) {
 			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
 			s.startFinalProbe(now, b)
 			detailsOf(b).suspicion.finalProbe = &finalProbe{livenessCheck: livenessCheck{member: b}}
-		}, "last look at \"b\" is lost"},
+		}, "final probe of \"b\" is lost"},
 		{"probe without member", func(s *Core, now time.Time, b *member) {
 			s.startProbe(now, b)
 			editDetails(b, func(r details) details { r.probe = nil; return r })

@@ -49,7 +49,8 @@ const (
 // member breaks without a close notification, or when another crash makes the member a neighbour.
 // It sends UDP and TCP pings with pauses that double, and a suspect message if the member refuses
 // the connection or stays silent. It ends when the member shows a sign of life, when the crash is
-// confirmed and the member is declared dead, or when its time is up.
+// confirmed and the member is declared dead, when either node leaves, or when its time is up.
+// resumeCrashCheck can begin it again.
 type crashCheck struct {
 	acksOnly
 	livenessCheck

@@ -11,7 +11,8 @@ import (
 // oldAddressCheck finds out whether the former owner of a name is back. It begins when the name
 // moves to another address. A few members ping the old address, with pauses that double, and each
 // member does so when that address claims the name. The check ends when the former owner answers
-// and gets its name back, when the name moves again, or after oldAddressRounds.
+// and gets its name back, when the name moves again or is removed, or after oldAddressRounds.
+// Nobody pings an owner that has left.
 type oldAddressCheck struct {
 	acksOnly
 	ping

@@ -10,7 +10,8 @@ import (
 
 // ownLeave delivers the leave message of this node. It begins after Leave, and sends the message
 // with a ping to a few members and, in a small cluster, without one to the rest. The wait ends when
-// all pings are answered. It has no timer, because gossip completes the same ticket.
+// all pings are answered. It has no timer, because gossip completes the same ticket. Until one ping
+// is answered, repeatOwnUpdate sends more.
 type ownLeave struct {
 	acksOnly
 	wait       swim.Ticket

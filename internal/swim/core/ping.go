@@ -72,7 +72,7 @@ func (a awaited) forget(seq uint32, h ackHandler) {
 	}
 }
 
-// ping is what the kinds of ping with a deadline have in common. Each of them embeds it, and is its owner.
+// ping is what most kinds of ping with a deadline have in common. The kind that embeds it is its owner.
 type ping struct {
 	seq    uint32                      // 0 until the first ping is sent
 	stream swim.DialID                 // the last ping over a stream, or 0
