@@ -47,7 +47,7 @@
 // The protocol is SWIM with Lifeguard; the manual explains these [concepts] and the library's
 // [extensions]. The member list is eventually consistent, and includes suspect members
 // ([StateSuspect]). [Memberlist.Explain] says why a member is suspect or dead. The [guide] builds
-// a whole service, and the [measurements] cover up to 1,000 processes and 100,000 simulated members.
+// a whole service, and the [measurements] cover hundreds of processes and 100,000 simulated members.
 //
 // The API and the wire protocol are compatible with hashicorp/memberlist: see [migration].
 // Where this reference says UDP and TCP, a custom [Transport] uses its own packets and streams.

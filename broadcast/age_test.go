@@ -183,7 +183,7 @@ func TestHistoryGoesToTheNearestNeighbourThatAnswers(t *testing.T) {
 	}
 }
 
-// TestCostOfAge measures for docs/measurements.md.
+// TestCostOfAge measures for make measure.
 func TestCostOfAge(t *testing.T) {
 	if !*ageTable {
 		t.Skip("needs -age")

@@ -390,7 +390,7 @@ func TestFaultyMemberStallsNoOther(t *testing.T) {
 	}
 }
 
-// TestSimulatedRates measures for docs/measurements.md.
+// TestSimulatedRates measures for make measure.
 func TestSimulatedRates(t *testing.T) {
 	if !*loadRates {
 		t.Skip("needs -load.rates")

@@ -138,7 +138,7 @@ func missedAt(t *testing.T, start method, rate int) float64 {
 	return float64(missed) / float64(messages*(size-1))
 }
 
-// TestHighestRate raises the rate until a message is missed. docs/measurements.md has its figures.
+// TestHighestRate raises the rate until a message is missed.
 func TestHighestRate(t *testing.T) {
 	if *rateMembers < 2 {
 		t.Skip("needs -rate.members, 2 or more")

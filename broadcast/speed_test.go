@@ -154,7 +154,7 @@ func percentile(delays []time.Duration, p int) (ms float64) {
 	return 1000 * delays[len(delays)*p/100].Seconds()
 }
 
-// TestSpeed measures delays and bytes for docs/measurements.md.
+// TestSpeed measures delays and bytes for make measure.
 func TestSpeed(t *testing.T) {
 	if !*speed {
 		t.Skip("needs -speed")

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/test/script"
@@ -36,14 +35,15 @@ func TestReadmeFigures(t *testing.T) {
 		{"how long requests to a sharded cache keep failing after a host falls silent", "a host falls silent: requests fail for", "8 processes"},
 		{"time until all detect a host that loses power", "a host loses power: all of 128 members know", "128 simulated members"},
 		{"reports that a healthy member has failed, while 16 others are overloaded for two minutes", "16 of 128 overloaded: false positives", "128 simulated members"},
+		{"time until a member that was cut off for 1 s knows of a crash during that second", "one of 32 is cut off for 1 s, and misses a kill", "32 simulated members"},
 		{"time to recover after a network partition of ten minutes", "16 of 32 partitioned for 600 s: reconverged", "32 simulated members"},
 	} {
 		ours, theirs := medians(r.row)
 		table += fmt.Sprintf("| %s | %s | %s | %s |\n", r.inReadme, ours, theirs, r.cluster)
 	}
 	for _, r := range []struct{ inReadme, ours, theirs string }{
-		{"CPU time of an idle member in a second, without a `Delegate`", "this library", "v0.7.0"},
-		{"the same with a `Delegate`", "with a `Delegate`", "v0.7.0 with a `Delegate`"},
+		{"CPU time of an idle member in a second, without a `Delegate`", "this library", "`hashicorp/memberlist`"},
+		{"the same with a `Delegate`", "with a `Delegate`", "`hashicorp/memberlist` with a `Delegate`"},
 	} {
 		table += fmt.Sprintf("| %s | %s | %s | 5 processes |\n", r.inReadme, idle(r.ours), idle(r.theirs))
 	}
@@ -60,11 +60,5 @@ func TestReadmeFigures(t *testing.T) {
 		if ours, theirs := medians(row); seconds(ours) > 0.2 || seconds(theirs) < 5 {
 			t.Errorf("%s: %s and %s; the README and the demo say within 0.2 s, and 5 s or more", row, ours, theirs)
 		}
-	}
-
-	among300, among1000 := medians("one is killed: all know")
-	large := fmt.Sprintf("%s among 300 processes and %s among 1,000", among300, among1000)
-	if !strings.Contains(docs(t)["README.md"], large) {
-		t.Errorf("the README does not say %q", large)
 	}
 }

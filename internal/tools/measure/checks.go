@@ -3,6 +3,27 @@ package main
 // checks are the parts without a table in the page. They print their figures, and fail like the others. The
 // comments of their tests have the methods.
 var checks = []part{
+	// 120 members in one process start at once, while SIGSTOP limits its CPU time.
+	{"overload", "quiet", "go test -C test/measure/overload -v -runs 1", 4},
+	// All gray failures; the page has eight. It needs root.
+	{"gray-all", "quiet", "go test -C test/system/netns -timeout 15m -v . -netns=quick -run GrayFailures -gray.for 1m", 7},
+	// The highest load in one second at one of 1,000 simulated members that has a fault.
+	{"busiest-simulated", "computes", "go test ./internal/sim -v -run TestBusiestMember -sim.busiest 1000", 1},
+	// The memory of sixty real processes with 2 MB of shared state, of which one is stopped for 20 s.
+	{"shared-state", "quiet", "go test -C test/measure/large -v -timeout 1h -run TestMemory/text -memory 60", 3},
+	// The memory of our agent and of Serf's, after 1,000 members have joined and left.
+	{"churn", "quiet", "go test -C test/measure/idle -v -run Churn -pods 1000", 3},
+	// 500 members in memory, beside hashicorp/memberlist.
+	{"beside", "computes", "go test -C test/measure/detect -timeout 1h -full -v -run 'TestScale'", 8},
+	// Package broadcast beside serf, a TransmitLimitedQueue and SendBestEffort. The first miss ends
+	// a row, so without repair the highest rate varies widely.
+	{"broadcasts", "quiet", "go test ./broadcast -v -run 'TestSpeed|TestHighestRate' -speed -rate.members 8", 2},
+	// The accepted rate of broadcasts of 1,000 bytes, also with one distant member.
+	{"backpressure", "computes", "go test ./broadcast -timeout 30m -v -run TestSimulatedRates -load.rates", 4},
+	// The cost of broadcasts in a cluster that remembers 2,500 earlier senders.
+	{"age", "quiet", "go test ./broadcast -v -run TestCostOfAge -age", 1},
+	// Detection among 30 members over UDP, TCP, TLS and QUIC. For TCP, loss is modelled by stalls.
+	{"transports", "computes", "go test -C test/measure/detect -timeout 1h -full -v -run 'TestDetectionOverTLSAndQUIC'", 3},
 	// One silent host and many, without Wires, and the traffic of the next 30 s.
 	{"silent", "computes", "go test -C test/measure/detect -timeout 1h -full -v -run 'TestCrash'", 2},
 	// One of three equal zones falls silent, or otherwise a random third of the members.

@@ -23,7 +23,7 @@ const (
 	podLife    = 500 * time.Millisecond
 )
 
-// TestChurn prints the table of docs/measurements.md, and fails if a figure misses its target.
+// TestChurn prints a table, and fails if a figure misses its target.
 func TestChurn(t *testing.T) {
 	if *pods == 0 {
 		t.Skip("needs -pods, and two minutes")

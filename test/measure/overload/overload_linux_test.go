@@ -34,7 +34,7 @@ const (
 
 var ours = []string{library, withDelegate}
 
-// TestOverload prints the table of docs/measurements.md. The test fails if this library reports a death, does not
+// TestOverload prints a table. The test fails if this library reports a death, does not
 // converge, or misses the target on a fifth of a core.
 func TestOverload(t *testing.T) {
 	if *runs <= 0 {
