@@ -96,7 +96,6 @@ func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, opt
 type follower struct {
 	list   *memberlist.Memberlist
 	source Source
-	asker  resolve.Asker
 	join   func(context.Context, []string) (int, error)
 	report func(error)
 	rng    *rand.Rand

@@ -12,7 +12,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -74,17 +73,11 @@ func atLeastOne(what string, found []string, err error) ([]string, error) {
 // All returns the addresses of all sources, each once. If some fail, it returns their errors
 // together with the addresses of the others.
 //
-// All calls your own sources in turn. For [Follow] and [memberlist.Memberlist.JoinUntil], those of
-// this package run beside them. Once new addresses have waited for 250 ms, All ends the context of
-// the slow sources, and returns what it has. Follow and JoinUntil try those addresses, and call All
-// again meanwhile.
-func All(sources ...Source) Source {
-	all := func(ctx context.Context) ([]string, error) { return resolve.Combine(ctx, sources) }
-	if slices.ContainsFunc(sources, resolve.OfProgram) {
-		return all
-	}
-	return resolve.Independent(all)
-}
+// If you pass the result to [Follow] or [memberlist.Memberlist.JoinUntil], the node joins the
+// addresses of quick sources while it waits for slow ones. Your own sources then run in turn on
+// another goroutine, and those of this package beside them. Called by a function of yours, All asks
+// all sources in turn.
+func All(sources ...Source) Source { return resolve.Combine(sources) }
 
 // Parse reads the syntax of the agent's flag -join. Each value is a list as in a [File], of:
 //

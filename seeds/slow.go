@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -12,19 +13,16 @@ import (
 // Three steps of a round can be slow: the source, the look-up of host names, and the join of silent
 // addresses. During each of them, the node joins the other seeds that answer.
 
-// meanwhile calls work. If that is slow, the node joins the offered addresses that answer. Members
-// take turns, as in lookUp and joinAnswered.
-func (f *follower) meanwhile(ctx context.Context, work func(offer func([]string))) {
+// meanwhile says how to join the addresses that answer during a slow step. Members take turns, as
+// in lookUp and joinAnswered.
+func (f *follower) meanwhile(ctx context.Context) peek.Meanwhile {
 	members := f.list.NumMembers()
-	peek.SeedsOf(f.list).JoinMeanwhile(ctx, peek.Meanwhile{
-		Work:       work,
+	return peek.Meanwhile{
 		Skip:       f.wasMember,
 		CheckDelay: swim.Stagger(f.rng, members, joiners, joinTime),
 		JoinDelay:  swim.Stagger(f.rng, members, 1, joinTime),
-		Join: func(address string) {
-			f.joinOne(ctx, address)
-		},
-	})
+		Join:       func(address string) { f.joinOne(ctx, address) },
+	}
 }
 
 // joinOne joins an address that has answered a check.
@@ -40,16 +38,12 @@ func (f *follower) joinOne(ctx context.Context, address string) {
 func (f *follower) ask(ctx context.Context) (listed []string, err error) {
 	limited, cancel := context.WithTimeout(ctx, sourceTime)
 	defer cancel()
-	f.meanwhile(ctx, func(offer func([]string)) {
-		listed, err = f.asker.Ask(limited, f.source, offer)
-	})
-	return listed, err
+	return peek.SeedsOf(f.list).AskSource(limited, f.meanwhile(ctx), f.source)
 }
 
 // lookUpListed returns the result of LookupSeeds.
 func (f *follower) lookUpListed(ctx context.Context) (isMember map[string]bool, err error) {
-	f.meanwhile(ctx, func(offer func([]string)) {
-		offer(f.listed)
+	peek.SeedsOf(f.list).JoinMeanwhile(ctx, f.meanwhile(ctx), func(ctx context.Context) {
 		isMember, err = f.list.LookupSeeds(ctx, f.listed)
 	})
 	return isMember, err
@@ -66,22 +60,21 @@ func (f *follower) joinBatch(ctx context.Context, batch, rest []string) {
 	attempt, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	found := make(chan string, 1)
+	offerRest := func(ctx context.Context) {
+		if wait.Sleep(ctx, joinTime) && !node.KnowsOthers() {
+			resolve.Offer(ctx, rest)
+			<-ctx.Done()
+		}
+	}
+	interrupt := func(address string) {
+		if attempt.Err() == nil && !node.KnowsOthers() {
+			found <- address
+			giveUp()
+		}
+	}
 	go func() {
 		defer close(found)
-		node.JoinMeanwhile(attempt, peek.Meanwhile{
-			Work: func(offer func([]string)) {
-				if wait.Sleep(attempt, joinTime) && !node.KnowsOthers() {
-					offer(rest)
-					<-attempt.Done()
-				}
-			},
-			Join: func(address string) {
-				if attempt.Err() == nil && !node.KnowsOthers() {
-					found <- address
-					giveUp()
-				}
-			},
-		})
+		node.JoinMeanwhile(attempt, peek.Meanwhile{Join: interrupt}, offerRest)
 	}()
 	f.joinAll(attempt, batch)
 	giveUp()

@@ -116,6 +116,54 @@ func TestSlowSourceIsHeardAndNoFilterIsBypassed(t *testing.T) {
 	})
 }
 
+func TestSlowSourceIsCalledOnceAndNotCancelled(t *testing.T) {
+	inWorld(t, func(w *world) {
+		list, first, second := w.start(0), w.start(1), w.start(2)
+		var calls atomic.Int64
+		slow := func(ctx context.Context) ([]string, error) {
+			calls.Add(1)
+			return answersAfter(5*time.Second, addressOf(2))(ctx)
+		}
+		w.follow(list, All(fixed(addressOf(1)), slow))
+		w.expect(time.Second, 2, list, first)
+		w.expect(6*time.Second, 3, list, second)
+		if calls.Load() != 1 {
+			w.t.Errorf("%d calls in one round", calls.Load())
+		}
+	})
+}
+
+func TestFilterInsideAllIsNotBypassed(t *testing.T) {
+	inWorld(t, func(w *world) {
+		list, excluded := w.start(0), w.start(1)
+		dropAll := func(ctx context.Context) ([]string, error) {
+			_, err := All(fixed(addressOf(1)), answersAfter(5*time.Second))(ctx)
+			return nil, err
+		}
+		w.follow(list, All(dropAll), OnError(func(err error) { w.t.Error(err) }))
+		w.expect(time.Minute, 1, list, excluded)
+	})
+}
+
+func TestSlowNameIsLookedUpOnce(t *testing.T) {
+	silenceDNS(t)
+	var queries atomic.Int64
+	silent := net.DefaultResolver.Dial
+	net.DefaultResolver.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		queries.Add(1)
+		return silent(ctx, network, address)
+	}
+	inWorld(t, func(w *world) {
+		w.follow(w.start(0), fixed("a.invalid."))
+		time.Sleep(time.Millisecond)
+		first := queries.Load()
+		time.Sleep(900 * time.Millisecond) // less than any timeout in resolv.conf
+		if first == 0 || queries.Load() != first {
+			w.t.Errorf("%d queries at first, and then %d", first, queries.Load())
+		}
+	})
+}
+
 func TestSlowDNSMakesOnlyASeedReadyAlone(t *testing.T) {
 	silenceDNS(t)
 	for _, source := range []Source{fixed("a.invalid"), DNS("a.invalid"), SRV("_a._tcp.invalid")} {

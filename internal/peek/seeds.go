@@ -22,13 +22,13 @@ type Seeds interface {
 	// returned. Neither node merges anything. For Status, a failure counts as that of a join.
 	Answers(ctx context.Context, address string) bool
 
-	// JoinMeanwhile calls m.Work on another goroutine, and waits for it. If that takes long, it
-	// calls m.Join with each offered address at which a node answers that is no member.
-	JoinMeanwhile(ctx context.Context, m Meanwhile)
+	// JoinMeanwhile calls work on another goroutine, and waits for it. If that takes long, it calls
+	// m.Join with each address from resolve.Offer at which a node answers that is no member.
+	JoinMeanwhile(ctx context.Context, m Meanwhile, work func(context.Context))
 
-	// AskSource returns the answer of a seeds.Source. While a part of the source is slow, it calls
-	// join for the addresses of the other parts, as JoinMeanwhile does.
-	AskSource(ctx context.Context, source func(context.Context) ([]string, error), join func(address string)) ([]string, error)
+	// AskSource calls a seeds.Source once. While a part of the source is slow, it calls m.Join for
+	// the addresses of the other parts, as JoinMeanwhile does.
+	AskSource(ctx context.Context, m Meanwhile, source func(context.Context) ([]string, error)) ([]string, error)
 
 	// IsOnlySeed reports whether the node is alone, and each of its seeds has led to itself.
 	IsOnlySeed() bool
@@ -53,9 +53,8 @@ type Seeds interface {
 	WarnNotReady()
 }
 
-// Meanwhile has the arguments of Seeds.JoinMeanwhile.
+// Meanwhile says how a node joins seeds while it waits for slow ones.
 type Meanwhile struct {
-	Work func(offer func(args []string)) // offer takes arguments for Join, and does not wait
 	Join func(address string)
 	Skip map[string]bool // true for the addresses that lead to members, as from LookupSeeds
 

@@ -19,6 +19,9 @@ import (
 // and can be cancelled without harm.
 
 const (
+	// offerDelay is how long addresses that are known wait for those that are not known yet.
+	offerDelay = 250 * time.Millisecond
+
 	// checkGap separates two checks, so that a seed that answers makes most of them unnecessary.
 	checkGap = 50 * time.Millisecond
 
@@ -30,7 +33,7 @@ const (
 )
 
 // JoinMeanwhile implements peek.Seeds.
-func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile) {
+func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work func(context.Context)) {
 	limit := joinParallel
 	if e.inbox.Alone() {
 		limit = maxChecks
@@ -38,10 +41,10 @@ func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile) {
 	c := e.newChecks(ctx, limit)
 	defer c.stop()
 	c.skip = m.Skip
-	c.delay = resolve.Patience + m.CheckDelay
+	c.delay = offerDelay + m.CheckDelay
 	c.running.Go(func() {
 		defer c.cancel()
-		m.Work(c.offer)
+		work(resolve.WithOffers(ctx, c.offer))
 	})
 	for {
 		select {
@@ -56,11 +59,11 @@ func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile) {
 }
 
 // AskSource implements peek.Seeds.
-func (e *Exchanger) AskSource(ctx context.Context, source resolve.Source, join func(address string)) (found []string, err error) {
-	e.JoinMeanwhile(ctx, peek.Meanwhile{
-		Work: func(offer func([]string)) { found, err = new(resolve.Asker).Ask(ctx, source, offer) },
-		Join: join,
-	})
+func (e *Exchanger) AskSource(ctx context.Context, m peek.Meanwhile, source resolve.Source) (found []string, err error) {
+	if resolve.OfProgram(source) {
+		return source(ctx)
+	}
+	e.JoinMeanwhile(ctx, m, func(ctx context.Context) { found, err = source(ctx) })
 	return found, err
 }
 
@@ -78,6 +81,7 @@ type seedChecks struct {
 	skip     map[string]bool
 	delay    time.Duration // between an offer and its first check
 	answered chan swim.Endpoint
+	lookups  chan struct{} // has a value for each running look-up of a host name
 	running  sync.WaitGroup
 
 	mu   sync.Mutex // leaf
@@ -93,6 +97,7 @@ func (e *Exchanger) newChecks(ctx context.Context, limit int) *seedChecks {
 		cancel:   cancel,
 		limit:    limit,
 		answered: make(chan swim.Endpoint),
+		lookups:  make(chan struct{}, resolve.Parallel),
 		seen:     map[netip.AddrPort]bool{},
 	}
 }
@@ -104,7 +109,6 @@ func (c *seedChecks) stop() {
 
 // offer checks the addresses of arguments for Join, unless the work ends soon.
 func (c *seedChecks) offer(args []string) {
-	args = slices.Clone(args)
 	c.running.Go(func() {
 		if !wait.Sleep(c.ctx, c.delay) {
 			return
@@ -117,7 +121,11 @@ func (c *seedChecks) offer(args []string) {
 				c.lookUp(arg)
 			}
 		}
-		resolve.Each(names, func(_ int, name string) { c.lookUp(name) })
+		resolve.Each(names, func(_ int, name string) {
+			c.lookups <- struct{}{} // each part of a source makes its own offer
+			c.lookUp(name)
+			<-c.lookups
+		})
 	})
 }
 

@@ -47,7 +47,7 @@ func (a *Agent) joinLoop() {
 		return answered, a.o.explainJoin(err)
 	}
 	report := func(err error) { a.log.Debug("cannot join all seeds", "err", err) } // the Memberlist logs an address that keeps failing
-	seeds.Follow(a.ctx, a.list, a.currentSeeds, seeds.JoinWith(join), seeds.OnError(report))
+	seeds.Follow(a.ctx, a.list, a.seedSource(), seeds.JoinWith(join), seeds.OnError(report))
 }
 
 // joinWhileAlone goes on after a join that only this agent has answered, until there is another member or a reload
@@ -60,14 +60,15 @@ func (a *Agent) joinWhileAlone() {
 		}
 	}
 	defer forget()
+	joinEarly := func(addr string) {
+		addrs = append(addrs, addr)
+		a.list.JoinContext(a.ctx, []string{addr})
+	}
 	var next time.Time
 	for a.hasSeeds() && len(a.reloads.seeds.changed) == 0 && a.list.NumMembers() == 1 {
 		if time.Now().After(next) {
 			// The status has the errors of the source and of the joins.
-			found, _ := peek.SeedsOf(a.list).AskSource(a.ctx, a.currentSeeds, func(addr string) {
-				addrs = append(addrs, addr)
-				a.list.JoinContext(a.ctx, []string{addr})
-			})
+			found, _ := peek.SeedsOf(a.list).AskSource(a.ctx, peek.Meanwhile{Join: joinEarly}, a.seedSource())
 			addrs = slices.DeleteFunc(addrs, func(addr string) bool { return slices.Contains(found, addr) })
 			forget()
 			addrs = slices.Clone(found)
@@ -96,7 +97,7 @@ func (a *Agent) joinFirst() (plain bool, err error) {
 	if len(a.o.join) == 0 {
 		return false, nil
 	}
-	answered, err := a.joinSeeds(a.currentSeeds)
+	answered, err := a.joinSeeds(a.seedSource())
 	switch own := a.list.Status(); {
 	case a.ctx.Err() != nil:
 	case a.noticePlainCluster():
@@ -122,9 +123,10 @@ const joinCompleted = "Join completed. Synced with %d initial agents"
 var errNoSeeds = errors.New("the list of addresses is empty")
 
 func (a *Agent) joinSeeds(source seeds.Source) (answered int, err error) {
-	addrs, err := peek.SeedsOf(a.list).AskSource(a.ctx, source, func(addr string) {
+	joinEarly := func(addr string) {
 		a.join(a.ctx, []string{addr}, a.o.serf.replay) // the join below reports the result
-	})
+	}
+	addrs, err := peek.SeedsOf(a.list).AskSource(a.ctx, peek.Meanwhile{Join: joinEarly}, source)
 	if err != nil {
 		a.log.Warn("cannot read the addresses to join", "err", err)
 	}
@@ -152,7 +154,7 @@ func (a *Agent) retryJoin(err error, most int) bool {
 
 // joinAgain makes one attempt. It returns nil if a seed has answered, or if a reload has removed -join.
 func (a *Agent) joinAgain() error {
-	answered, err := a.joinSeeds(a.currentSeeds)
+	answered, err := a.joinSeeds(a.seedSource())
 	if answered > 0 {
 		a.log.Info("joined", "status", a.list.Status())
 		a.console.steps.Info(fmt.Sprintf(joinCompleted, answered))

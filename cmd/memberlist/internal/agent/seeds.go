@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -31,15 +30,15 @@ func (s *liveSeeds) noteChange() {
 
 func (a *Agent) hasSeeds() bool { return len(a.current.Load().join) > 0 }
 
-// currentSeeds is the seeds.Source of -join. It ends the search at the addresses that a reload has taken out, because
+// seedSource returns the source of -join. While one of its parts is slow, the others are joined.
+func (a *Agent) seedSource() resolve.Source { return resolve.Independent(a.currentSeeds) }
+
+// currentSeeds returns the addresses of -join. It ends the search at the addresses that a reload has taken out, because
 // they may belong to another cluster.
 func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
 	o, s := a.current.Load(), &a.reloads.seeds
 	addrs, err := o.seeds(ctx)
 	s.unreadable.Store(err != nil)
-	if errors.Is(err, resolve.ErrEarly) { // another call follows, with the complete answer
-		return addrs, err
-	}
 	if problems := problem.Of(a.list); len(o.join) > 0 && len(addrs) == 0 && a.list.NumMembers() == 1 {
 		problems.Raise("seeds", problem.JoinFailed, "-join gives no address: "+cmp.Or(err, errNoSeeds).Error(), time.Minute)
 	} else {
