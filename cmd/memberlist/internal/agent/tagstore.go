@@ -115,27 +115,14 @@ type tagChange struct {
 }
 
 func (s *tagStore) serve(ctx context.Context, r TagsRequest) (any, error) {
-	changed, err := s.apply(ctx, r)
-	return httpapi.Warned{Body: changed.tags, Warning: changed.unsaved}, err
-}
-
-// serveRPC reports unsaved tags as an error, because Serf's RPC protocol has no warnings.
-func (s *tagStore) serveRPC(ctx context.Context, set map[string]string, remove []string) error {
-	changed, err := s.apply(ctx, TagsRequest{set, remove})
-	if changed.unsaved != nil {
-		return fmt.Errorf("the change is in effect, but %w", changed.unsaved)
-	}
-	return err
-}
-
-func (s *tagStore) apply(ctx context.Context, r TagsRequest) (tagChange, error) {
-	return s.change(ctx, func(tags Tags) Tags {
+	changed, err := s.change(ctx, func(tags Tags) Tags {
 		for _, key := range r.Delete {
 			delete(tags, key)
 		}
 		maps.Copy(tags, r.Set)
 		return tags
 	}, nil)
+	return httpapi.Warned{Body: changed.tags, Warning: changed.unsaved}, err
 }
 
 // reconfigure takes the tags of the configuration as it is now, and what a user has changed in the file.

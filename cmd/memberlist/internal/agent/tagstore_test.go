@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/problem"
@@ -12,8 +11,8 @@ func TestUnsavedTagsAreReportedUntilTheChangeIsUndone(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a := open("a", "-tags-file missing/tags")
 		err := a.rpc.ChangeTags(t.Context(), Tags{"role": "db"}, nil)
-		if err == nil || !strings.Contains(err.Error(), "the tags are not saved") {
-			t.Errorf("an RPC client gets %v", err)
+		if err != nil || !problem.Of(a.list).IsRaised(problem.Storage) {
+			t.Errorf("an RPC client gets %v, and the status is %v", err, a.list.Status())
 		}
 		a.answers("POST /v1/agent/tags", 200, `{"role":"db"}`)
 
