@@ -120,7 +120,7 @@ func newFollower(list *memberlist.Memberlist, source Source) *follower {
 		join:      list.JoinContext,
 		report:    func(error) {},
 		rng:       rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		readiness: readiness{node: peek.SeedsOf(list), began: time.Now()},
+		readiness: readiness{node: peek.SeedsOf(list), began: time.Now(), dnsDeadline: time.Now().Add(dnsPatience)},
 		known:     map[string]time.Time{},
 		checked:   map[string]time.Time{},
 	}

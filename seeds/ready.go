@@ -29,7 +29,7 @@ import (
 //     has no address at all. So neither a first start nor the loss of all members hangs, even if the others start only
 //     after this node is ready. The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
 //
-// A name whose look-up times out does not count as having no address.
+// A name whose look-up times out counts as having no address only ten minutes after Follow began.
 //
 // A load balancer that leads to the node itself may lead to others next time, so the node tries it for that minute.
 // A node that is not among its seeds, or whose join a seed refuses, stays unready until it has joined. So in Kubernetes the
@@ -81,6 +81,10 @@ func OnReady(ready func()) Option { return func(f *follower) { f.readiness.ready
 // aloneFor is how long a node that may be the first waits for others.
 const aloneFor = time.Minute
 
+// dnsPatience is how long a timeout of DNS keeps a node from being the first. It is limited,
+// because a name server without its upstream can time out on every name that does not exist yet.
+const dnsPatience = 10 * time.Minute
+
 // readiness decides when a node has joined, for Ready and OnReady.
 type readiness struct {
 	ready  func() // of OnReady, or nil
@@ -89,7 +93,8 @@ type readiness struct {
 	began  time.Time // of the wait for aloneFor
 	warned bool
 
-	dnsFailed bool // in this round
+	dnsDeadline time.Time // the end of dnsPatience
+	awaitsDNS   bool      // a look-up of this round has timed out before that
 }
 
 // balancers returns the addresses that have led a waiting node to itself, and may lead to another node next time.
@@ -107,7 +112,8 @@ func (r *readiness) balancers(members int, isMember map[string]bool) (found []st
 
 // noteLookups follows the look-ups of a round. failure is the error of the source.
 func (r *readiness) noteLookups(failure error) {
-	r.dnsFailed = resolve.TimedOut(failure) || r.node.Readiness().DNSFailed.Load()
+	timedOut := resolve.TimedOut(failure) || r.node.Readiness().DNSFailed.Load()
+	r.awaitsDNS = timedOut && time.Now().Before(r.dnsDeadline)
 }
 
 // update follows a round. isMember is the result of LookupSeeds, and complete says that the source has not failed.
@@ -130,7 +136,7 @@ func (r *readiness) update(members int, isMember map[string]bool, complete, untr
 	if perhapsOwn > 0 && r.node.KnowsOthers() { // a seed runs, although Members may hide it
 		r.began = time.Now()
 	}
-	if r.dnsFailed && own+perhapsOwn+others == 0 { // the names may well have addresses
+	if r.awaitsDNS && own+perhapsOwn+others == 0 { // the names may well have addresses
 		r.began = time.Now()
 	}
 	onlyOne := complete && own == len(isMember)

@@ -164,7 +164,7 @@ func TestSlowNameIsLookedUpOnce(t *testing.T) {
 	})
 }
 
-func TestSlowDNSMakesOnlyASeedReadyAlone(t *testing.T) {
+func TestSilentDNSPutsOffReadinessExceptOfASeed(t *testing.T) {
 	silenceDNS(t)
 	for _, source := range []Source{fixed("a.invalid"), DNS("a.invalid"), SRV("_a._tcp.invalid")} {
 		inWorld(t, func(w *world) {
@@ -173,6 +173,7 @@ func TestSlowDNSMakesOnlyASeedReadyAlone(t *testing.T) {
 			w.follow(seed, All(source, fixed(addressOf(1))))
 			w.expectReady(10*time.Minute, list, "not joined")
 			w.expectReady(0, seed, "")
+			w.expectReady(10*time.Minute, list, "") // a round is as slow as resolv.conf makes it
 		})
 	}
 }
