@@ -35,6 +35,7 @@ type Cluster[M any] struct {
 	mu        sync.Mutex
 	names     []string               // in the order in which they were added
 	processes map[string]*process[M] // the last one of each name
+	leftovers []closer               // see closeLeftovers
 }
 
 // process is a member from one start to its end.
@@ -77,9 +78,10 @@ func NewCluster(t testing.TB, size int, configure func(*memberlist.Config)) *Clu
 // or a *serf.Serf. create starts one from the given Config. The cluster joins and leaves for it, so
 // use [NewClusterWithSeeds] to test that your service does.
 //
-// If M has a method Shutdown or Close, the cluster calls one of them once, to end the member's
-// goroutines: at Kill, at Stop, or at the end of the test. The method may take a context, and may
-// return an error. One that M inherits from a type of this library is called after M's own.
+// If M has a method Shutdown or Close without parameters, the cluster calls one of them once, to
+// end the member's goroutines: at Kill, at Stop, or at the end of the test. The method may return an
+// error. One that M inherits from a type of this library is called after M's own. One that takes a
+// context is called only at the end of a synctest bubble, and only if goroutines are left.
 // If M has the method Leave() error, [Cluster.Stop] calls it in place of the Memberlist's.
 func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(*memberlist.Config) (M, error)) *Cluster[M] {
 	t.Helper()
@@ -93,7 +95,8 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 
 // NewClusterWithSeeds is [NewClusterOf] for a service that joins and leaves by itself, as it must
 // in production. The cluster calls neither Join nor Leave: [Cluster.Stop] only calls the service's
-// Shutdown or Close.
+// Shutdown or Close, which may take a context. The test fails if that method or create has not
+// returned after five minutes, or after [Cluster.Timeout] if that is longer.
 //
 // seeds has the addresses, such as "10.0.0.1:7946", of all members that run or are being started,
 // including this one. create may wait for other members: after a second, the next of the first

@@ -10,8 +10,9 @@ import (
 
 // closer is a method Shutdown or Close of a service.
 type closer struct {
-	name string
-	call func(context.Context) error
+	name         string
+	call         func(context.Context) error
+	takesContext bool
 }
 
 // plainCloser returns the name of the preferred closer without a context, or "".
@@ -50,10 +51,10 @@ func closersOf(service any) []closer {
 // plainClosers returns the closers without a context, the preferred one first.
 func plainClosers(service any) (all []closer) {
 	if s, ok := service.(interface{ Shutdown() error }); ok {
-		all = append(all, closer{"Shutdown", func(context.Context) error { return s.Shutdown() }})
+		all = append(all, closer{name: "Shutdown", call: func(context.Context) error { return s.Shutdown() }})
 	}
 	if s, ok := service.(interface{ Close() error }); ok {
-		all = append(all, closer{"Close", func(context.Context) error { return s.Close() }})
+		all = append(all, closer{name: "Close", call: func(context.Context) error { return s.Close() }})
 	}
 	if s, ok := service.(interface{ Shutdown() }); ok {
 		all = append(all, neverFails("Shutdown", func(context.Context) { s.Shutdown() }))
@@ -66,10 +67,10 @@ func plainClosers(service any) (all []closer) {
 
 func contextClosers(service any) (all []closer) {
 	if s, ok := service.(interface{ Shutdown(context.Context) error }); ok {
-		all = append(all, closer{"Shutdown", s.Shutdown})
+		all = append(all, closer{name: "Shutdown", call: s.Shutdown})
 	}
 	if s, ok := service.(interface{ Close(context.Context) error }); ok {
-		all = append(all, closer{"Close", s.Close})
+		all = append(all, closer{name: "Close", call: s.Close})
 	}
 	if s, ok := service.(interface{ Shutdown(context.Context) }); ok {
 		all = append(all, neverFails("Shutdown", s.Shutdown))
@@ -77,11 +78,14 @@ func contextClosers(service any) (all []closer) {
 	if s, ok := service.(interface{ Close(context.Context) }); ok {
 		all = append(all, neverFails("Close", s.Close))
 	}
+	for i := range all {
+		all[i].takesContext = true
+	}
 	return all
 }
 
 func neverFails(name string, call func(context.Context)) closer {
-	return closer{name, func(ctx context.Context) error {
+	return closer{name: name, call: func(ctx context.Context) error {
 		call(ctx)
 		return nil
 	}}

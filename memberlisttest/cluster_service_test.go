@@ -53,9 +53,6 @@ func TestConstructorMayWaitForOtherMembers(t *testing.T) {
 func TestClusterEndsAServiceThatDoesNotStart(t *testing.T) {
 	for want, test := range map[string]func(testing.TB){
 		"that enough members run": func(t testing.TB) { memberlisttest.NewClusterWithSeeds(t, 2, waitingFor(3)) },
-		"use NewClusterWithSeeds": func(t testing.TB) {
-			memberlisttest.NewClusterOf(t, 2, func(conf *memberlist.Config) (*service, error) { return waitingFor(2)(conf, nil) })
-		},
 		"n1 does not start": func(t testing.TB) {
 			memberlisttest.NewClusterWithSeeds(t, 2, func(conf *memberlist.Config, _ []string) (*service, error) {
 				return waitingFor(2)(conf, []string{"10.0.0.1:7947"})
@@ -177,8 +174,8 @@ func (s drainingService) Shutdown(ctx context.Context) error {
 func TestShutdownGetsNoTimeAfterAKill(t *testing.T) {
 	ended := map[string]error{}
 	synctest.Test(t, func(t *testing.T) {
-		c := memberlisttest.NewClusterOf(t, 3, func(conf *memberlist.Config) (drainingService, error) {
-			s, err := newService(conf)
+		c := memberlisttest.NewClusterWithSeeds(t, 3, func(conf *memberlist.Config, seeds []string) (drainingService, error) {
+			s, err := waitingFor(1)(conf, seeds)
 			return drainingService{s, ended}, err
 		})
 		c.Kill("n1")
@@ -259,28 +256,6 @@ func TestWaitFailsWithoutARunningMember(t *testing.T) {
 	})
 	if !strings.Contains(f.failure, "no member runs") {
 		t.Errorf("the failure is %q", f.failure)
-	}
-}
-
-// closesOnce panics in a second Shutdown.
-type closesOnce struct {
-	*service
-	done chan struct{}
-}
-
-func (s closesOnce) Shutdown(context.Context) { close(s.done) }
-
-func TestTestMayCloseItsServiceItself(t *testing.T) {
-	f := record(t, func(t testing.TB) {
-		c := memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (closesOnce, error) {
-			s, err := newService(conf)
-			return closesOnce{s, make(chan struct{})}, err
-		})
-		c.Member("n1").Shutdown(t.Context())
-		c.Stop("n1")
-	})
-	if log := f.output.String(); f.failure != "" || !strings.Contains(log, "Shutdown has failed: panic: close of closed") {
-		t.Errorf("the failure is %q, and the log:\n%s", f.failure, log)
 	}
 }
 

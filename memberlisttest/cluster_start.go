@@ -64,13 +64,12 @@ func (c *Cluster[M]) launch(name string, seeds []string) *process[M] {
 // awaitStart fails the test unless p starts with the given name and address.
 func (c *Cluster[M]) awaitStart(p *process[M]) {
 	c.t.Helper()
-	if !ends(p.created, c.serviceTimeout()) {
-		advice := "use NewClusterWithSeeds, because this cluster joins a member only afterwards"
-		if c.serviceJoins {
-			advice = "check that it joins the given seeds, and that enough members run"
-		}
-		c.t.Fatalf("memberlisttest: the constructor of %s has not returned after %v; if it waits for other members, %s",
-			p.name, c.serviceTimeout(), advice)
+	advice := "use NewClusterWithSeeds, because this cluster joins a member only afterwards"
+	if c.serviceJoins {
+		advice = "check that it joins the given seeds, and that enough members run"
+	}
+	if err := c.await(p.created, "the constructor of "+p.name, "if it waits for other members, "+advice); err != nil {
+		c.t.Fatalf("%v", err)
 	}
 	c.checkCreated(p)
 	p.list = c.listOf(p.member)
@@ -118,7 +117,22 @@ func (c *Cluster[M]) join(p *process[M], others []*process[M]) {
 	c.logError(p, "Join", err)
 }
 
-func (c *Cluster[M]) serviceTimeout() time.Duration { return max(serviceTimeout, c.Timeout) }
+// await waits for code of the service. Only a cluster from NewClusterWithSeeds gives up. The others
+// set no limit, and log the advice.
+func (c *Cluster[M]) await(done <-chan struct{}, what, advice string) error {
+	c.t.Helper()
+	timeout := max(serviceTimeout, c.Timeout)
+	if ends(done, timeout) {
+		return nil
+	}
+	err := fmt.Errorf("memberlisttest: %s has not returned after %v; %s", what, timeout, advice)
+	if c.serviceJoins {
+		return err
+	}
+	c.t.Logf("%v", err)
+	<-done
+	return nil
+}
 
 // background runs code of the service, which may never return. The result is closed when it has.
 func background(f func()) <-chan struct{} {

@@ -21,9 +21,9 @@ const (
 // Kill lets a member crash: its connections close, and its Memberlist, Serf and view.Group stop
 // without a word to the others. For a host that loses power, call [Network.Partition] first.
 //
-// Go cannot kill goroutines, so Kill then calls the Shutdown or Close of the service, with a
-// context that has ended. That method can still write files. Kill waits for it, except that a
-// cluster from [NewClusterWithSeeds] lets no virtual time pass for that.
+// Go cannot kill goroutines, so Kill then calls the Shutdown or Close of the service, which can
+// still write files. Kill waits for it. A cluster from [NewClusterWithSeeds] lets no virtual time
+// pass for that, and passes a context that has ended.
 func (c *Cluster[M]) Kill(name string) {
 	c.t.Helper()
 	p := c.named(name)
@@ -89,13 +89,15 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		for _, method := range closersOf(p.member) {
-			// Tests with NewClusterOf may call the other closers themselves, and a second call
-			// often panics.
-			call := method.try
-			if c.serviceJoins || method.name == plainCloser(p.member) {
-				call = method.call
+			var err error
+			switch {
+			case c.serviceJoins, method.name == plainCloser(p.member):
+				err = method.call(ctx)
+			case method.takesContext:
+				c.putOff(method)
+			default: // the test may have called it, and a second call often panics
+				err = method.try(ctx)
 			}
-			err := call(ctx)
 			if timeout > 0 { // after a kill, errors are the rule
 				c.logError(p, method.name, err)
 			}
@@ -105,9 +107,9 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 
 func (c *Cluster[M]) awaitClose(p *process[M]) {
 	c.t.Helper()
-	if !ends(p.closed, c.serviceTimeout()) {
-		c.t.Errorf("memberlisttest: the Shutdown or Close of %s has not returned after %v; "+
-			"it must also return if no member answers, and if its Memberlist is shut down", p.name, c.serviceTimeout())
+	const advice = "it must also return if no member answers, and if its Memberlist is shut down"
+	if err := c.await(p.closed, "the Shutdown or Close of "+p.name, advice); err != nil {
+		c.t.Errorf("%v", err)
 	}
 }
 
@@ -128,5 +130,34 @@ func (c *Cluster[M]) close() {
 	c.Network.Close()
 	for _, p := range c.killed {
 		c.awaitClose(p)
+	}
+	c.closeLeftovers()
+}
+
+// putOff keeps a closer for closeLeftovers.
+func (c *Cluster[M]) putOff(method closer) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.leftovers = append(c.leftovers, method)
+}
+
+// closeLeftovers calls the closers with a context, if synctest would otherwise panic. NewClusterOf
+// leaves these to the test until then, because few services can be closed twice.
+func (c *Cluster[M]) closeLeftovers() {
+	c.mu.Lock()
+	leftovers := c.leftovers
+	c.mu.Unlock()
+	bubble := ownBubble()
+	if len(leftovers) == 0 || bubble == "" {
+		return
+	}
+	time.Sleep(instant)
+	if len(leftIn(bubble)) == 0 {
+		return
+	}
+	for _, method := range leftovers {
+		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+		ends(background(func() { method.try(ctx) }), stopTimeout)
+		cancel()
 	}
 }

@@ -52,8 +52,8 @@ func (c *Cluster[M]) Wait(names ...string) {
 	for agreed := 0; agreed <= looksPerProbe; time.Sleep(interval / looksPerProbe) {
 		groups := c.groups(names)
 		switch {
-		case len(groups) == 0:
-			c.t.Fatalf("memberlisttest: cannot wait, because no member runs: all of %q have ended or are paused", c.names)
+		case len(c.running()) == 0:
+			c.t.Fatalf("memberlisttest: cannot wait, because no member runs: all of %q have ended", c.names)
 		case !slices.ContainsFunc(groups, group[M].disagrees):
 			agreed++
 		case time.Now().Before(deadline):

@@ -1,0 +1,99 @@
+package memberlisttest_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/serf"
+)
+
+// closesOnce has a goroutine, and panics in a second Shutdown.
+type closesOnce struct {
+	*service
+	done  chan struct{}
+	calls *int
+}
+
+func (s closesOnce) Shutdown(context.Context) {
+	*s.calls++
+	close(s.done)
+}
+
+func TestShutdownWithAContextIsCalledOnceByTheTestOrTheCluster(t *testing.T) {
+	for _, testCloses := range []bool{true, false} {
+		calls := 0
+		synctest.Test(t, func(t *testing.T) {
+			c := memberlisttest.NewClusterOf(t, 3, func(conf *memberlist.Config) (closesOnce, error) {
+				inner, err := newService(conf)
+				s := closesOnce{inner, make(chan struct{}), &calls}
+				go func() { <-s.done }()
+				if testCloses {
+					t.Cleanup(func() { s.Shutdown(context.Background()) })
+				}
+				return s, err
+			})
+			c.Kill("n1")
+			c.Restart("n2")
+		})
+		if calls != 4 {
+			t.Errorf("the test closes: %v; %d calls for 4 starts", testCloses, calls)
+		}
+	}
+}
+
+type slowToClose struct{ *service }
+
+func (slowToClose) Close() { time.Sleep(10 * time.Minute) }
+
+func TestClusterOfWaitsForASlowService(t *testing.T) {
+	f := record(t, func(t testing.TB) {
+		memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (slowToClose, error) {
+			time.Sleep(10 * time.Minute)
+			s, err := newService(conf)
+			return slowToClose{s}, err
+		})
+	})
+	for _, want := range []string{"use NewClusterWithSeeds", "Close of n1 has not returned"} {
+		if f.failure != "" || !strings.Contains(f.logged, want) {
+			t.Errorf("the failure is %q; want %q in the log %q", f.failure, want, f.logged)
+		}
+	}
+}
+
+func TestWaitPassesWhileAllMembersArePaused(t *testing.T) {
+	f := record(t, func(t testing.TB) {
+		c := memberlisttest.NewCluster(t, 1, nil)
+		c.Network.Pause("n1")
+		c.Wait()
+	})
+	if f.failure != "" {
+		t.Error(f.failure)
+	}
+}
+
+// serfClosesOnce inherits Shutdown, and panics in a second Close.
+type serfClosesOnce struct {
+	*serf.Serf
+	done chan struct{}
+}
+
+func (s serfClosesOnce) Close() { close(s.done) }
+
+func TestTestMayCloseItsServiceItself(t *testing.T) {
+	f := record(t, func(t testing.TB) {
+		c := memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (serfClosesOnce, error) {
+			s, err := newSerf(conf, "")
+			return serfClosesOnce{s, make(chan struct{})}, err
+		})
+		c.Member("n1").Close()
+		c.Stop("n1")
+	})
+	if log := f.output.String(); f.failure != "" || !strings.Contains(log, "Close has failed: panic: close of closed") {
+		t.Errorf("the failure is %q, and the log:\n%s", f.failure, log)
+	}
+}
