@@ -73,10 +73,9 @@ func atLeastOne(what string, found []string, err error) ([]string, error) {
 // All returns the addresses of all sources, each once. If some fail, it returns their errors
 // together with the addresses of the others.
 //
-// If you pass the result to [Follow] or [memberlist.Memberlist.JoinUntil], the node joins the
-// addresses of quick sources while it waits for slow ones. Your own sources then run in turn on
-// another goroutine, and those of this package beside them. Called by a function of yours, All asks
-// all sources in turn.
+// If you pass the result to [Follow] or [memberlist.Memberlist.JoinUntil], a slow [DNS] or [SRV]
+// does not delay the join of the other addresses. A slow function of yours does, because these run
+// in turn on the caller's goroutine.
 func All(sources ...Source) Source { return resolve.Combine(sources) }
 
 // Parse reads the syntax of the agent's flag -join. Each value is a list as in a [File], of:

@@ -26,7 +26,7 @@ type Seeds interface {
 	// m.Join with each address from resolve.Offer at which a node answers that is no member.
 	JoinMeanwhile(ctx context.Context, m Meanwhile, work func(context.Context))
 
-	// AskSource calls a seeds.Source once. While a part of the source is slow, it calls m.Join for
+	// AskSource calls a seeds.Source once. While a look-up in the source is slow, it calls m.Join for
 	// the addresses of the other parts, as JoinMeanwhile does.
 	AskSource(ctx context.Context, m Meanwhile, source func(context.Context) ([]string, error)) ([]string, error)
 

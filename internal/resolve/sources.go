@@ -9,15 +9,18 @@ import (
 )
 
 // A source returns once, so a slow part of a combined source would hold back the addresses of the
-// other parts. These are therefore offered early, through the context. No offer passes a function
-// of the program, which may wrap a combined source in order to filter or rewrite its addresses.
+// other parts. These are therefore offered early, through the context.
+//
+// The functions of a program take no part in that. They may share state with each other and with
+// callbacks, and may filter the addresses of a source that they wrap. So they run in turn on the
+// caller's goroutine, before any offer: see CallProgram.
 
 // Source is seeds.Source.
 type Source = func(context.Context) ([]string, error)
 
 type offerKey struct{}
 
-// WithOffers returns a context in which Offer calls take, which must not wait. Nil ends the offers.
+// WithOffers returns a context in which Offer calls take, which must not wait.
 func WithOffers(ctx context.Context, take func(args []string)) context.Context {
 	return context.WithValue(ctx, offerKey{}, take)
 }
@@ -35,7 +38,6 @@ func takerOf(ctx context.Context) func([]string) {
 }
 
 // Independent marks a source that runs no code of the program, and so may run beside others.
-// The sources of a program may share state, so they always run in turn.
 func Independent(source Source) Source { return independent(source).ask }
 
 type independent Source
@@ -44,10 +46,12 @@ func (source independent) ask(ctx context.Context) ([]string, error) { return so
 
 // OfProgram reports whether source is from neither Independent nor Combine.
 func OfProgram(source Source) bool {
-	return callsProgram(source) && !sameCode(source, combined(nil).ask)
+	return !isIndependent(source) && !isCombined(source)
 }
 
-func callsProgram(source Source) bool { return !sameCode(source, Independent(nil)) }
+func isIndependent(source Source) bool { return sameCode(source, Independent(nil)) }
+
+func isCombined(source Source) bool { return sameCode(source, Combine(nil)) }
 
 // sameCode reports whether a and b are values of one method.
 func sameCode(a, b Source) bool {
@@ -55,45 +59,79 @@ func sameCode(a, b Source) bool {
 }
 
 // Combine returns a source with the addresses of all parts in their order, each once, and with
-// their errors. If its context takes offers, the independent parts run at the same time.
-func Combine(parts []Source) Source {
-	if slices.ContainsFunc(parts, callsProgram) {
-		return combined(parts).ask
-	}
-	return Independent(combined(parts).ask)
-}
+// their errors. The parts run in turn or, if the context takes offers, at the same time.
+func Combine(parts []Source) Source { return combined(parts).ask }
 
 type combined []Source
 
 func (parts combined) ask(ctx context.Context) ([]string, error) {
+	if request, ok := ctx.(*partsRequest); ok {
+		request.parts = parts
+		return nil, nil
+	}
 	found := make([][]string, len(parts))
 	errs := make([]error, len(parts))
 	var parallel sync.WaitGroup
-	var inTurn []int
 	for i, part := range parts {
-		if callsProgram(part) || takerOf(ctx) == nil {
-			inTurn = append(inTurn, i)
-		} else {
-			parallel.Go(func() { found[i], errs[i] = askPart(ctx, part) })
+		ask := func() {
+			found[i], errs[i] = call(ctx, part)
+			Offer(ctx, found[i])
 		}
-	}
-	for _, i := range inTurn {
-		found[i], errs[i] = askPart(ctx, parts[i])
+		if takerOf(ctx) == nil {
+			ask()
+		} else {
+			parallel.Go(ask)
+		}
 	}
 	parallel.Wait()
 	return union(found), errors.Join(errs...)
 }
 
-// askPart calls one part of a combined source, and offers its addresses.
-func askPart(ctx context.Context, part Source) ([]string, error) {
-	inner := ctx
-	if OfProgram(part) {
-		inner = WithOffers(ctx, nil)
+// partsRequest asks a combined source for its parts, because a function has no fields.
+type partsRequest struct {
+	context.Context
+	parts []Source
+}
+
+// CallProgram calls the functions of the program within source. It returns a source that completes
+// this one answer without them, and so may get a context that takes offers.
+func CallProgram(ctx context.Context, source Source) Source {
+	if isIndependent(source) {
+		return source
 	}
-	found, err := part(inner)
-	found = slices.Clone(found) // the next part may use the same buffer
-	Offer(ctx, found)
-	return found, err
+	return start(ctx, source)
+}
+
+// start returns a source that waits for the answer of source. An independent part begins at once,
+// because a later function of the program may use up all the time of ctx.
+func start(ctx context.Context, source Source) Source {
+	if isCombined(source) {
+		request := &partsRequest{Context: ctx}
+		source(request)
+		started := make([]Source, len(request.parts))
+		for i, part := range request.parts {
+			started[i] = start(ctx, part)
+		}
+		return Combine(started)
+	}
+	var found []string
+	var err error
+	var running sync.WaitGroup
+	if isIndependent(source) {
+		running.Go(func() { found, err = source(ctx) })
+	} else {
+		found, err = call(ctx, source)
+	}
+	return func(context.Context) ([]string, error) {
+		running.Wait()
+		return found, err
+	}
+}
+
+// call copies the answer of source, because the next one may use the same buffer.
+func call(ctx context.Context, source Source) ([]string, error) {
+	found, err := source(ctx)
+	return slices.Clone(found), err
 }
 
 func union(lists [][]string) (all []string) {

@@ -60,10 +60,8 @@ func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work fu
 
 // AskSource implements peek.Seeds.
 func (e *Exchanger) AskSource(ctx context.Context, m peek.Meanwhile, source resolve.Source) (found []string, err error) {
-	if resolve.OfProgram(source) {
-		return source(ctx)
-	}
-	e.JoinMeanwhile(ctx, m, func(ctx context.Context) { found, err = source(ctx) })
+	rest := resolve.CallProgram(ctx, source)
+	e.JoinMeanwhile(ctx, m, func(ctx context.Context) { found, err = rest(ctx) })
 	return found, err
 }
 
