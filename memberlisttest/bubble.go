@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -15,6 +16,7 @@ import (
 
 var (
 	bubbleInTrace  = regexp.MustCompile(`\Agoroutine .*, synctest bubble (\d+)`)
+	sleepInTrace   = regexp.MustCompile(`\Agoroutine \d+ [^[]*\[sleep`)
 	libraryInTrace = regexp.MustCompile(`\n` + regexp.QuoteMeta(module) + `[a-z/]*\.`)
 )
 
@@ -48,40 +50,76 @@ func leftIn(bubble string) (traces []string) {
 	return traces
 }
 
-// awaitedBubbles has the bubbles with a cluster. Only the first cluster of each waits, because its
-// cleanup runs after that of the others.
-var awaitedBubbles sync.Map
+// bubbleEnd ends the goroutines that the clusters of one bubble have left. It runs after the
+// cleanup of all these clusters, but before one that the test has registered earlier.
+type bubbleEnd struct {
+	bubble    string
+	awaitsAll atomic.Bool // a cluster is from NewClusterWithSeeds
 
-// awaitGoroutinesAtEnd lets virtual time pass after the test, until the members' goroutines have ended.
-// One that stays is no failure yet, because a cleanup function that runs later may end it.
-func awaitGoroutinesAtEnd(t testing.TB) {
-	bubble := ownBubble()
-	if bubble == "" {
-		return
+	mu      sync.Mutex
+	closers []func()
+}
+
+// bubbleEnds has the *bubbleEnd of each bubble with a cluster.
+var bubbleEnds sync.Map
+
+// endOfBubble returns the bubbleEnd of t. Outside a bubble, that never runs.
+func endOfBubble(t testing.TB) *bubbleEnd {
+	b := &bubbleEnd{bubble: ownBubble()}
+	if b.bubble == "" {
+		return b
 	}
-	if _, awaited := awaitedBubbles.LoadOrStore(bubble, true); awaited {
-		return
-	}
-	// A goroutine that the test has started by itself may check something until a later cleanup.
-	fromTest := " in goroutine " + strings.Fields(stackTraces(false))[1] + "\n"
-	ofMember := func(trace string) bool {
-		return !strings.Contains(trace, fromTest) || libraryInTrace.MatchString(trace)
+	if first, exists := bubbleEnds.LoadOrStore(b.bubble, b); exists {
+		return first.(*bubbleEnd)
 	}
 	t.Cleanup(func() {
-		defer awaitedBubbles.Delete(bubble)
-		began := time.Now()
-		var left []string
-		for _, after := range []time.Duration{time.Nanosecond, time.Second, 10 * time.Second, time.Minute, serviceTimeout} {
-			time.Sleep(after - time.Since(began))
-			left = leftIn(bubble)
-			if !slices.ContainsFunc(left, ofMember) {
-				break
-			}
-		}
-		if len(left) > 0 {
-			t.Logf("memberlisttest: goroutines still run %v after the test, so synctest panics unless a later cleanup ends them. "+
-				"End them in a method of your service that is named Close or Shutdown, or when t.Context() is done. "+
-				"The first of %d:\n%s", time.Since(began).Round(time.Second), len(left), left[0])
-		}
+		defer bubbleEnds.Delete(b.bubble)
+		b.run(t)
 	})
+	return b
+}
+
+// addCloser adds a function that is called only if goroutines are left.
+func (b *bubbleEnd) addCloser(closer func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.closers = append(b.closers, closer)
+}
+
+// run does not fail the test, because a later cleanup may still end a goroutine.
+func (b *bubbleEnd) run(t testing.TB) {
+	b.mu.Lock()
+	closers := b.closers
+	b.mu.Unlock()
+	left := b.awaitGoroutines()
+	if len(left) > 0 && len(closers) > 0 {
+		for _, closer := range closers {
+			closer()
+		}
+		left = b.awaitGoroutines()
+	}
+	if len(left) > 0 {
+		t.Logf("memberlisttest: goroutines still run after the test, so synctest panics unless a later cleanup ends them. "+
+			"End them in a method of your service that is named Close or Shutdown, or when t.Context() is done. "+
+			"The first of %d:\n%s", len(left), left[0])
+	}
+}
+
+// awaitGoroutines lets virtual time pass while goroutines need it, and returns those that are left.
+func (b *bubbleEnd) awaitGoroutines() (left []string) {
+	began := time.Now()
+	for _, after := range []time.Duration{instant, time.Second, 10 * time.Second, time.Minute, serviceTimeout} {
+		time.Sleep(after - time.Since(began))
+		left = leftIn(b.bubble)
+		if !slices.ContainsFunc(left, b.needsTime) {
+			break
+		}
+	}
+	return left
+}
+
+// needsTime reports whether a goroutine is worth a wait. The others may check something
+// periodically until a later cleanup ends them, and would find the members shut down.
+func (b *bubbleEnd) needsTime(trace string) bool {
+	return b.awaitsAll.Load() || sleepInTrace.MatchString(trace) || libraryInTrace.MatchString(trace)
 }

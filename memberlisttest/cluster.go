@@ -26,6 +26,7 @@ type Cluster[M any] struct {
 
 	t            testing.TB
 	log          testLog
+	end          *bubbleEnd
 	create       func(conf *memberlist.Config, seeds []string) (M, error)
 	listOf       func(M) *memberlist.Memberlist
 	serviceJoins bool          // and leaves: see NewClusterWithSeeds
@@ -35,7 +36,6 @@ type Cluster[M any] struct {
 	mu        sync.Mutex
 	names     []string               // in the order in which they were added
 	processes map[string]*process[M] // the last one of each name
-	leftovers []closer               // see closeLeftovers
 }
 
 // process is a member from one start to its end.
@@ -120,7 +120,10 @@ func (c *Cluster[M]) begin(size int) *Cluster[M] {
 	c.log.to = c.t.Output()
 	c.processes = map[string]*process[M]{}
 	c.logDefaults()
-	awaitGoroutinesAtEnd(c.t)
+	c.end = endOfBubble(c.t)
+	if c.serviceJoins {
+		c.end.awaitsAll.Store(true)
+	}
 	c.t.Cleanup(c.close)
 
 	names := make([]string, size)

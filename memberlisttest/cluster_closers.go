@@ -23,14 +23,23 @@ func plainCloser(service any) string {
 	return ""
 }
 
-// try is call with an error in place of a panic.
-func (c closer) try(ctx context.Context) (err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
-		}
-	}()
-	return c.call(ctx)
+// try calls a closer that the test may have called already, so that it may panic or block.
+func (c closer) try() error {
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	defer cancel()
+	var err error
+	done := background(func() {
+		defer func() {
+			if cause := recover(); cause != nil {
+				err = fmt.Errorf("panic: %v", cause)
+			}
+		}()
+		err = c.call(ctx)
+	})
+	if !ends(done, serviceTimeout) {
+		return fmt.Errorf("it has not returned after %v", serviceTimeout)
+	}
+	return err
 }
 
 // closersOf returns the methods that end a service: one of its own, because a second may do the

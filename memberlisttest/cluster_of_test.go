@@ -28,6 +28,7 @@ func TestShutdownWithAContextIsCalledOnceByTheTestOrTheCluster(t *testing.T) {
 	for _, testCloses := range []bool{true, false} {
 		calls := 0
 		synctest.Test(t, func(t *testing.T) {
+			memberlisttest.NewCluster(t, 1, nil) // still runs when c ends
 			c := memberlisttest.NewClusterOf(t, 3, func(conf *memberlist.Config) (closesOnce, error) {
 				inner, err := newService(conf)
 				s := closesOnce{inner, make(chan struct{}), &calls}
@@ -95,5 +96,42 @@ func TestTestMayCloseItsServiceItself(t *testing.T) {
 	})
 	if log := f.output.String(); f.failure != "" || !strings.Contains(log, "Close has failed: panic: close of closed") {
 		t.Errorf("the failure is %q, and the log:\n%s", f.failure, log)
+	}
+}
+
+func TestWorkerOfAMemberSeesNoTimePassAfterTheTest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stop := make(chan struct{})
+		t.Cleanup(func() { close(stop) })
+		memberlisttest.NewCluster(t, 1, func(*memberlist.Config) {
+			go func() {
+				select {
+				case <-stop:
+				case <-time.After(time.Minute):
+					t.Error("the cleanup has waited for the worker")
+				}
+			}()
+		})
+	})
+}
+
+func TestClusterOutlastsAWorkerThatEndsByItself(t *testing.T) {
+	ended := make([]bool, 2)
+	synctest.Test(t, func(t *testing.T) {
+		memberlisttest.NewCluster(t, 1, nil)
+		go func() {
+			time.Sleep(time.Minute)
+			ended[0] = true
+		}()
+	})
+	synctest.Test(t, func(t *testing.T) {
+		memberlisttest.NewClusterWithSeeds(t, 1, waitingFor(1))
+		go func() {
+			<-time.After(time.Minute)
+			ended[1] = true
+		}()
+	})
+	if !ended[0] || !ended[1] {
+		t.Error(ended)
 	}
 }

@@ -3,6 +3,7 @@ package memberlisttest
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 )
 
 const (
-	// serviceTimeout is how long the code of a service may take to start or to end.
+	// serviceTimeout is when the start or the end of a service is overdue.
 	serviceTimeout = 5 * time.Minute
 
 	// startGap is how long a constructor runs alone. After that, it may be waiting for the next member.
@@ -130,6 +131,7 @@ func (c *Cluster[M]) await(done <-chan struct{}, what, advice string) error {
 		return err
 	}
 	c.t.Logf("%v", err)
+	fmt.Fprintln(os.Stderr, err) // a test that times out loses its log
 	<-done
 	return nil
 }

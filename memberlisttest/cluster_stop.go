@@ -32,7 +32,7 @@ func (c *Cluster[M]) Kill(name string) {
 	}
 	c.exit(p)
 	c.beginClose(p, 0)
-	if c.serviceJoins && ownBubble() != "" {
+	if c.serviceJoins && c.end.bubble != "" {
 		c.killed = append(c.killed, p)
 	} else {
 		c.awaitClose(p)
@@ -93,10 +93,11 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 			switch {
 			case c.serviceJoins, method.name == plainCloser(p.member):
 				err = method.call(ctx)
-			case method.takesContext:
-				c.putOff(method)
-			default: // the test may have called it, and a second call often panics
-				err = method.try(ctx)
+			case method.takesContext: // left to the test, because few services can be closed twice
+				c.t.Logf("memberlisttest: the %s of %s takes a context; call it yourself, or use NewClusterWithSeeds", method.name, p.name)
+				c.end.addCloser(func() { method.try() })
+			default:
+				err = method.try()
 			}
 			if timeout > 0 { // after a kill, errors are the rule
 				c.logError(p, method.name, err)
@@ -130,34 +131,5 @@ func (c *Cluster[M]) close() {
 	c.Network.Close()
 	for _, p := range c.killed {
 		c.awaitClose(p)
-	}
-	c.closeLeftovers()
-}
-
-// putOff keeps a closer for closeLeftovers.
-func (c *Cluster[M]) putOff(method closer) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.leftovers = append(c.leftovers, method)
-}
-
-// closeLeftovers calls the closers with a context, if synctest would otherwise panic. NewClusterOf
-// leaves these to the test until then, because few services can be closed twice.
-func (c *Cluster[M]) closeLeftovers() {
-	c.mu.Lock()
-	leftovers := c.leftovers
-	c.mu.Unlock()
-	bubble := ownBubble()
-	if len(leftovers) == 0 || bubble == "" {
-		return
-	}
-	time.Sleep(instant)
-	if len(leftIn(bubble)) == 0 {
-		return
-	}
-	for _, method := range leftovers {
-		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
-		ends(background(func() { method.try(ctx) }), stopTimeout)
-		cancel()
 	}
 }

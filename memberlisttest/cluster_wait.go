@@ -132,7 +132,7 @@ func describe[M any](groups []group[M]) string {
 		}
 		for _, name := range names {
 			if err := peek.SeedsOf(g[name].list).JoinError(); err != nil {
-				fmt.Fprintf(&b, "\n  %s cannot join: %v", name, err)
+				fmt.Fprintf(&b, "\n  %s cannot join: %v", name, strings.ReplaceAll(err.Error(), "\n", "\n    "))
 			}
 		}
 	}
