@@ -47,6 +47,8 @@ type Status struct {
 
 	// Voters is the newest committee that this member knows. Spare is how many more of them may
 	// fail. It is negative if the voters in reach are no majority, and 0 if none is known.
+	// A change of the committee also needs a majority of the former one. While only that majority is
+	// missing and no coordinator answers, both fields describe the former committee.
 	Voters []Voter `json:"voters,omitempty"`
 	Spare  int     `json:"spare"`
 

@@ -77,25 +77,16 @@ func (c *Core) Status() viewstatus.Status {
 	late := m.lateKeys()
 	status.Overdue, status.OverdueKeys = len(late), few(late)
 	answered := m.isAnswered()
-	var missing []string
-	for _, seat := range c.outline.Seats {
-		r, inReach := c.founder.reports[seat.Name]
-		inReach = inReach && r.Disk == seat.Disk
-		followsViews := answered && s.Number > 0
-		if m.leased() || followsViews {
-			inReach = slices.ContainsFunc(s.Members, func(m *state.Member) bool { return m.Disk == seat.Disk })
+	committee := c.reachOf(c.outline.Seats)
+	if !answered && committee.spare() >= 0 {
+		// Joint consensus also needs a majority of the former voters.
+		if former := c.reachOf(c.outline.Outgoing); former.spare() < 0 {
+			committee = former
 		}
-		if seat.Name == c.self.Name {
-			inReach = seat.Disk == c.self.Disk && c.writeErr == nil
-		}
-		if !inReach {
-			missing = append(missing, seat.Name)
-		}
-		status.Voters = append(status.Voters, viewstatus.Voter{Name: seat.Name, Zone: seat.Zone, InReach: inReach, Coordinator: answered && seat.Name == m.coordinator})
 	}
-	status.Spare = (len(status.Voters)-1)/2 - len(missing)
+	status.Voters, status.Spare = committee.voters, committee.spare()
 	if !m.leased() {
-		status.NoLease = c.whyNoLease(answered, status.Spare, missing)
+		status.NoLease = c.whyNoLease(answered, status.Spare, committee.missing)
 		if c.roster != nil && !m.inRunningGroup() && !m.leaving && !c.refusesEpoch() {
 			status.WaitsFor, status.NoLease = c.whyNoBootstrap()
 		}
@@ -107,6 +98,37 @@ func (c *Core) Status() viewstatus.Status {
 		status.StoreError = c.writeErr.Error()
 	}
 	return status
+}
+
+// reach says which voters of one committee this member reaches.
+type reach struct {
+	voters  []viewstatus.Voter
+	missing []string
+}
+
+// spare returns how many more voters may fail, and 0 for an empty committee.
+func (r reach) spare() int { return (len(r.voters)-1)/2 - len(r.missing) }
+
+func (c *Core) reachOf(seats []state.Seat) reach {
+	m, s := &c.member, c.member.newest()
+	answered := m.isAnswered()
+	var found reach
+	for _, seat := range seats {
+		r, inReach := c.founder.reports[seat.Name]
+		inReach = inReach && r.Disk == seat.Disk
+		followsViews := answered && s.Number > 0
+		if m.leased() || followsViews {
+			inReach = slices.ContainsFunc(s.Members, func(m *state.Member) bool { return m.Disk == seat.Disk })
+		}
+		if seat.Name == c.self.Name {
+			inReach = seat.Disk == c.self.Disk && c.writeErr == nil
+		}
+		if !inReach {
+			found.missing = append(found.missing, seat.Name)
+		}
+		found.voters = append(found.voters, viewstatus.Voter{Name: seat.Name, Zone: seat.Zone, InReach: inReach, Coordinator: answered && seat.Name == m.coordinator})
+	}
+	return found
 }
 
 // few cuts a list down for Status.
