@@ -36,7 +36,7 @@ func DNS(name string) Source {
 	if err != nil {
 		host = strings.Trim(name, "[]")
 	}
-	return resolve.Independent(func(ctx context.Context) ([]string, error) {
+	return resolve.ByLookup(func(ctx context.Context) ([]string, error) {
 		ips, err := lookupHost(ctx, host)
 		var found []string
 		for _, ip := range ips {
@@ -51,7 +51,7 @@ func DNS(name string) Source {
 
 // SRV returns the hosts and ports in the SRV records of name, such as "_gossip._tcp.example.org".
 func SRV(name string) Source {
-	return resolve.Independent(func(ctx context.Context) ([]string, error) {
+	return resolve.ByLookup(func(ctx context.Context) ([]string, error) {
 		records, err := lookupSRV(ctx, name)
 		var found []string
 		for _, r := range records {

@@ -13,14 +13,17 @@ import (
 // Three steps of a round can be slow: the source, the look-up of host names, and the join of silent
 // addresses. During each of them, the node joins the other seeds that answer.
 
-// meanwhile says how to join the addresses that answer during a slow step. Members take turns, as
-// in lookUp and joinAnswered.
+// meanwhile says how to join the addresses that answer during a slow step. A node with members
+// checks only new addresses, in turns as in lookUp, because each round tries the missing ones anyway.
 func (f *follower) meanwhile(ctx context.Context) peek.Meanwhile {
 	members := f.list.NumMembers()
+	skip := make(map[string]bool, len(f.wasMember))
+	for address, wasMember := range f.wasMember {
+		skip[address] = wasMember || members > 1
+	}
 	return peek.Meanwhile{
-		Skip:       f.wasMember,
+		Skip:       skip,
 		CheckDelay: swim.Stagger(f.rng, members, joiners, joinTime),
-		JoinDelay:  swim.Stagger(f.rng, members, 1, joinTime),
 		Join:       func(address string) { f.joinOne(ctx, address) },
 	}
 }

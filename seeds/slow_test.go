@@ -205,3 +205,43 @@ func TestSlowDNSSendsNoCrowdToASeed(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowDNSAddsNoChecksOfAMissingSeed(t *testing.T) {
+	silenceDNS(t)
+	inWorld(t, func(w *world) {
+		var dials atomic.Int64
+		list := w.start(0, withDialCounter(&dials))
+		w.start(1).Join(addresses(0, 1))
+		f := newFollower(list, nil)
+		f.listed = []string{"a.invalid", addressOf(200)}
+		for range 3 {
+			f.wasMember, _ = f.lookUpListed(w.t.Context())
+		}
+		if dials.Load() != 1 {
+			w.t.Errorf("%d checks, want one while the address is new", dials.Load())
+		}
+	})
+}
+
+func TestSlowSRVLookupsAreBounded(t *testing.T) {
+	system := lookupSRV
+	defer func() { lookupSRV = system }()
+	var lookups atomic.Int64
+	lookupSRV = func(ctx context.Context, _ string) ([]*net.SRV, error) {
+		lookups.Add(1)
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	source, err := Parse(append(slices.Repeat([]string{"srv:a.invalid"}, 200), addressOf(1))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	inWorld(t, func(w *world) {
+		list, seed := w.start(0), w.start(1)
+		w.follow(list, source)
+		w.expect(time.Second, 2, list, seed)
+		if lookups.Load() != resolve.Parallel {
+			w.t.Errorf("%d look-ups at once", lookups.Load())
+		}
+	})
+}

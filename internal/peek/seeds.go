@@ -55,11 +55,9 @@ type Seeds interface {
 
 // Meanwhile says how a node joins seeds while it waits for slow ones.
 type Meanwhile struct {
-	Join func(address string)
-	Skip map[string]bool // true for the addresses that lead to members, as from LookupSeeds
-
-	CheckDelay time.Duration // added before the first check of an offer
-	JoinDelay  time.Duration // between an answer and the call of Join
+	Join       func(address string)
+	Skip       map[string]bool // true for the addresses that need no check
+	CheckDelay time.Duration   // added before the first check of an offer
 }
 
 // Readiness is the state behind seeds.Ready.

@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"context"
 	"net"
 	"slices"
 	"sync"
@@ -25,6 +26,27 @@ func Each(args []string, lookUp func(i int, arg string)) {
 		})
 	}
 	calls.Wait()
+}
+
+type slotsKey struct{}
+
+// WithLookupLimit returns a context in which up to Parallel sources from ByLookup run at a time.
+func WithLookupLimit(ctx context.Context) context.Context {
+	return context.WithValue(ctx, slotsKey{}, make(chan struct{}, Parallel))
+}
+
+// ByLookup is Independent for a source that asks a name server.
+func ByLookup(source Source) Source {
+	return Independent(func(ctx context.Context) ([]string, error) {
+		if slots, limited := ctx.Value(slotsKey{}).(chan struct{}); limited {
+			select {
+			case slots <- struct{}{}:
+				defer func() { <-slots }()
+			case <-ctx.Done(): // source returns the error
+			}
+		}
+		return source(ctx)
+	})
 }
 
 // IsName reports whether an argument of Join is anything but an IP address.

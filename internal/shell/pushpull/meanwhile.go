@@ -51,7 +51,7 @@ func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work fu
 		case <-c.ctx.Done():
 			return
 		case to := <-c.answered:
-			if wait.Sleep(c.ctx, m.JoinDelay) && !e.hasMemberAt(to.Addr) {
+			if c.ctx.Err() == nil && !e.hasMemberAt(to.Addr) {
 				m.Join(joinArgument(to))
 			}
 		}
@@ -60,6 +60,7 @@ func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work fu
 
 // AskSource implements peek.Seeds.
 func (e *Exchanger) AskSource(ctx context.Context, m peek.Meanwhile, source resolve.Source) (found []string, err error) {
+	ctx = resolve.WithLookupLimit(ctx)
 	rest := resolve.CallProgram(ctx, source)
 	e.JoinMeanwhile(ctx, m, func(ctx context.Context) { found, err = rest(ctx) })
 	return found, err
