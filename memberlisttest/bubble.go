@@ -16,7 +16,6 @@ import (
 
 var (
 	bubbleInTrace  = regexp.MustCompile(`\Agoroutine .*, synctest bubble (\d+)`)
-	sleepInTrace   = regexp.MustCompile(`\Agoroutine \d+ [^[]*\[sleep`)
 	libraryInTrace = regexp.MustCompile(`\n` + regexp.QuoteMeta(module) + `[a-z/]*\.`)
 )
 
@@ -88,10 +87,10 @@ func (b *bubbleEnd) addCloser(closer func()) {
 
 // run does not fail the test, because a later cleanup may still end a goroutine.
 func (b *bubbleEnd) run(t testing.TB) {
+	left := b.awaitGoroutines()
 	b.mu.Lock()
 	closers := b.closers
 	b.mu.Unlock()
-	left := b.awaitGoroutines()
 	if len(left) > 0 && len(closers) > 0 {
 		for _, closer := range closers {
 			closer()
@@ -101,7 +100,7 @@ func (b *bubbleEnd) run(t testing.TB) {
 	if len(left) > 0 {
 		t.Logf("memberlisttest: goroutines still run after the test, so synctest panics unless a later cleanup ends them. "+
 			"End them in a method of your service that is named Close or Shutdown, or when t.Context() is done. "+
-			"The first of %d:\n%s", len(left), left[0])
+			"Only NewClusterWithSeeds waits for all that end by themselves. The first of %d:\n%s", len(left), left[0])
 	}
 }
 
@@ -121,5 +120,5 @@ func (b *bubbleEnd) awaitGoroutines() (left []string) {
 // needsTime reports whether a goroutine is worth a wait. The others may check something
 // periodically until a later cleanup ends them, and would find the members shut down.
 func (b *bubbleEnd) needsTime(trace string) bool {
-	return b.awaitsAll.Load() || sleepInTrace.MatchString(trace) || libraryInTrace.MatchString(trace)
+	return b.awaitsAll.Load() || libraryInTrace.MatchString(trace)
 }

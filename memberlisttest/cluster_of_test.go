@@ -115,23 +115,18 @@ func TestWorkerOfAMemberSeesNoTimePassAfterTheTest(t *testing.T) {
 	})
 }
 
-func TestClusterOutlastsAWorkerThatEndsByItself(t *testing.T) {
-	ended := make([]bool, 2)
-	synctest.Test(t, func(t *testing.T) {
-		memberlisttest.NewCluster(t, 1, nil)
-		go func() {
-			time.Sleep(time.Minute)
-			ended[0] = true
-		}()
+func TestServiceWithAWrongNameIsClosed(t *testing.T) {
+	calls := 0
+	f := record(t, func(t testing.TB) {
+		memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (closesOnce, error) {
+			conf.Name = "other"
+			inner, err := newService(conf)
+			s := closesOnce{inner, make(chan struct{}), &calls}
+			go func() { <-s.done }()
+			return s, err
+		})
 	})
-	synctest.Test(t, func(t *testing.T) {
-		memberlisttest.NewClusterWithSeeds(t, 1, waitingFor(1))
-		go func() {
-			<-time.After(time.Minute)
-			ended[1] = true
-		}()
-	})
-	if !ended[0] || !ended[1] {
-		t.Error(ended)
+	if calls != 1 || !strings.Contains(f.failure, "keep the Name") {
+		t.Errorf("%d calls, and the failure is %q", calls, f.failure)
 	}
 }

@@ -273,3 +273,17 @@ func TestWatchdogOfTheTestSeesNoTimePassAfterwards(t *testing.T) {
 		}()
 	})
 }
+
+func TestClusterWithSeedsOutlastsAWorkerThatEndsByItself(t *testing.T) {
+	ended := false
+	synctest.Test(t, func(t *testing.T) {
+		memberlisttest.NewClusterWithSeeds(t, 1, waitingFor(1))
+		go func() {
+			time.Sleep(time.Minute)
+			ended = true
+		}()
+	})
+	if !ended {
+		t.Error("the worker has not ended")
+	}
+}

@@ -2,6 +2,7 @@ package memberlisttest
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/peek"
@@ -94,7 +95,7 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 			case c.serviceJoins, method.name == plainCloser(p.member):
 				err = method.call(ctx)
 			case method.takesContext: // left to the test, because few services can be closed twice
-				c.t.Logf("memberlisttest: the %s of %s takes a context; call it yourself, or use NewClusterWithSeeds", method.name, p.name)
+				fmt.Fprintf(c.log.of(p.name), "memberlisttest: %s takes a context; call it yourself, or use NewClusterWithSeeds\n", method.name)
 				c.end.addCloser(func() { method.try() })
 			default:
 				err = method.try()
