@@ -61,7 +61,8 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // it only then. So a seed is found within a minute of answering, even if only one member's source
 // names it. That can take longer if over 16 addresses are missing, or with over 31 host names.
 //
-// While the look-up of a name is slow, Follow joins the other seeds that answer.
+// While the look-up of a name is slow, Follow joins the other seeds that answer: all of them if
+// the node is alone, and otherwise the new ones.
 //
 // Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep other clusters out.
 // When source no longer names an address, the node stops trying it. A source that fails removes nothing,

@@ -138,7 +138,7 @@ func TestSlowNameIsLookedUpOnce(t *testing.T) {
 
 func TestSilentDNSPutsOffReadinessExceptOfASeed(t *testing.T) {
 	silenceDNS(t)
-	for _, source := range []Source{fixed("a.invalid"), DNS("a.invalid"), SRV("_a._tcp.invalid")} {
+	for _, source := range []Source{fixed("a.invalid."), DNS("a.invalid."), SRV("_a._tcp.invalid.")} {
 		inWorld(t, func(w *world) {
 			list, seed := w.start(0), w.start(1)
 			w.follow(list, source)

@@ -37,7 +37,7 @@ func takerOf(ctx context.Context) func([]string) {
 	return take
 }
 
-// Independent marks a source that runs no code of the program, and so may run beside others.
+// Independent marks a source that calls no source of the program, and so may run beside others.
 func Independent(source Source) Source { return independent(source).ask }
 
 type independent Source
