@@ -35,6 +35,7 @@ func (c *Cluster[M]) Kill(name string) {
 	c.beginClose(p, 0)
 	if c.serviceJoins && c.end.bubble != "" {
 		c.killed = append(c.killed, p)
+		ends(p.closed, instant) // so that the test can read what a quick closer has written
 	} else {
 		c.awaitClose(p)
 	}
