@@ -2,11 +2,11 @@ package memberlisttest
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"log"
-	"math/rand/v2"
 	"net"
 	"strconv"
 	"sync"
@@ -233,9 +233,7 @@ func (p *peer) dial(to *peer, timeout time.Duration) (net.Conn, error) {
 // payload returns random bytes.
 func payload(size int) []byte {
 	b := make([]byte, size)
-	for i := range b {
-		b[i] = byte(rand.Uint32())
-	}
+	rand.Read(b)
 	return b
 }
 
