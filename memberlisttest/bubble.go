@@ -49,14 +49,11 @@ func leftIn(bubble string) (traces []string) {
 	return traces
 }
 
-// bubbleEnd ends the goroutines that the clusters of one bubble have left. It runs after the
+// bubbleEnd waits for the goroutines that the clusters of one bubble have left. It runs after the
 // cleanup of all these clusters, but before one that the test has registered earlier.
 type bubbleEnd struct {
 	bubble    string
 	awaitsAll atomic.Bool // a cluster is from NewClusterWithSeeds
-
-	mu      sync.Mutex
-	closers []func()
 }
 
 // bubbleEnds has the *bubbleEnd of each bubble with a cluster.
@@ -78,29 +75,14 @@ func endOfBubble(t testing.TB) *bubbleEnd {
 	return b
 }
 
-// addCloser adds a function that is called only if goroutines are left.
-func (b *bubbleEnd) addCloser(closer func()) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.closers = append(b.closers, closer)
-}
-
 // run does not fail the test, because a later cleanup may still end a goroutine.
 func (b *bubbleEnd) run(t testing.TB) {
 	left := b.awaitGoroutines()
-	b.mu.Lock()
-	closers := b.closers
-	b.mu.Unlock()
-	if len(left) > 0 && len(closers) > 0 {
-		for _, closer := range closers {
-			closer()
-		}
-		left = b.awaitGoroutines()
-	}
 	if len(left) > 0 {
 		t.Logf("memberlisttest: goroutines still run after the test, so synctest panics unless a later cleanup ends them. "+
 			"End them in a method of your service that is named Close or Shutdown, or when t.Context() is done. "+
-			"Only NewClusterWithSeeds waits for all that end by themselves. The first of %d:\n%s", len(left), left[0])
+			"Use NewClusterWithSeeds if that method takes a context, if the service embeds a Serf, "+
+			"or if the goroutines need time to end. The first of %d:\n%s", len(left), left[0])
 	}
 }
 

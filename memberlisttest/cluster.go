@@ -80,8 +80,7 @@ func NewCluster(t testing.TB, size int, configure func(*memberlist.Config)) *Clu
 //
 // If M has a method Shutdown or Close without parameters, the cluster calls one of them once, to
 // end the member's goroutines: at Kill, at Stop, or at the end of the test. The method may return an
-// error. One that M inherits from a type of this library is called after M's own. One that takes a
-// context is called only at the end of a synctest bubble, and only if goroutines are left.
+// error.
 // If M has the method Leave() error, [Cluster.Stop] calls it in place of the Memberlist's.
 func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(*memberlist.Config) (M, error)) *Cluster[M] {
 	t.Helper()
@@ -96,7 +95,8 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 // NewClusterWithSeeds is [NewClusterOf] for a service that joins and leaves by itself, as it must
 // in production. The cluster calls neither Join nor Leave: [Cluster.Stop] only calls the service's
 // Shutdown or Close, which may take a context. The test fails if that method or create has not
-// returned after five minutes, or after [Cluster.Timeout] if that is longer.
+// returned after five minutes, or after [Cluster.Timeout] if that is longer. A closer that M
+// inherits from a type of this library is called after M's own.
 //
 // seeds has the addresses, such as "10.0.0.1:7946", of all members that run or are being started,
 // including this one. create may wait for other members: after a second, the next of the first

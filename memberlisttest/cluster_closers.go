@@ -2,7 +2,6 @@ package memberlisttest
 
 import (
 	"context"
-	"fmt"
 	"reflect"
 	"runtime"
 	"slices"
@@ -10,36 +9,18 @@ import (
 
 // closer is a method Shutdown or Close of a service.
 type closer struct {
-	name         string
-	call         func(context.Context) error
-	takesContext bool
+	name string
+	call func(context.Context) error
 }
 
-// plainCloser returns the name of the preferred closer without a context, or "".
-func plainCloser(service any) string {
-	if plain := plainClosers(service); len(plain) > 0 {
-		return plain[0].name
+// closers returns the methods that c calls to end a service. NewClusterOf calls one without a
+// context at most, because its tests may call the others, and few services can be closed twice.
+func (c *Cluster[M]) closers(service M) []closer {
+	if c.serviceJoins {
+		return closersOf(service)
 	}
-	return ""
-}
-
-// try calls a closer that the test may have called already, so that it may panic or block.
-func (c closer) try() error {
-	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
-	defer cancel()
-	var err error
-	done := background(func() {
-		defer func() {
-			if cause := recover(); cause != nil {
-				err = fmt.Errorf("panic: %v", cause)
-			}
-		}()
-		err = c.call(ctx)
-	})
-	if !ends(done, serviceTimeout) {
-		return fmt.Errorf("it has not returned after %v", serviceTimeout)
-	}
-	return err
+	plain := plainClosers(service)
+	return plain[:min(len(plain), 1)]
 }
 
 // closersOf returns the methods that end a service: one of its own, because a second may do the
@@ -86,9 +67,6 @@ func contextClosers(service any) (all []closer) {
 	}
 	if s, ok := service.(interface{ Close(context.Context) }); ok {
 		all = append(all, neverFails("Close", s.Close))
-	}
-	for i := range all {
-		all[i].takesContext = true
 	}
 	return all
 }

@@ -24,26 +24,20 @@ func (s closesOnce) Shutdown(context.Context) {
 	close(s.done)
 }
 
-func TestShutdownWithAContextIsCalledOnceByTheTestOrTheCluster(t *testing.T) {
-	for _, testCloses := range []bool{true, false} {
-		calls := 0
-		synctest.Test(t, func(t *testing.T) {
-			memberlisttest.NewCluster(t, 1, nil) // still runs when c ends
-			c := memberlisttest.NewClusterOf(t, 3, func(conf *memberlist.Config) (closesOnce, error) {
-				inner, err := newService(conf)
-				s := closesOnce{inner, make(chan struct{}), &calls}
-				go func() { <-s.done }()
-				if testCloses {
-					t.Cleanup(func() { s.Shutdown(context.Background()) })
-				}
-				return s, err
-			})
-			c.Kill("n1")
-			c.Restart("n2")
+func TestClusterOfLeavesShutdownWithAContextToTheTest(t *testing.T) {
+	calls := 0
+	synctest.Test(t, func(t *testing.T) {
+		s := closesOnce{done: make(chan struct{}), calls: &calls}
+		t.Cleanup(func() { s.Shutdown(context.Background()) })
+		c := memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (_ closesOnce, err error) {
+			s.service, err = newService(conf)
+			go func() { <-s.done }()
+			return s, err
 		})
-		if calls != 4 {
-			t.Errorf("the test closes: %v; %d calls for 4 starts", testCloses, calls)
-		}
+		c.Kill("n1")
+	})
+	if calls != 1 {
+		t.Errorf("%d calls", calls)
 	}
 }
 
@@ -91,10 +85,10 @@ func TestTestMayCloseItsServiceItself(t *testing.T) {
 			s, err := newSerf(conf, "")
 			return serfClosesOnce{s, make(chan struct{})}, err
 		})
-		c.Member("n1").Close()
 		c.Stop("n1")
+		c.Member("n1").Close()
 	})
-	if log := f.output.String(); f.failure != "" || !strings.Contains(log, "Close has failed: panic: close of closed") {
+	if log := f.output.String(); f.failure != "" {
 		t.Errorf("the failure is %q, and the log:\n%s", f.failure, log)
 	}
 }
@@ -118,7 +112,7 @@ func TestWorkerOfAMemberSeesNoTimePassAfterTheTest(t *testing.T) {
 func TestServiceWithAWrongNameIsClosed(t *testing.T) {
 	calls := 0
 	f := record(t, func(t testing.TB) {
-		memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (closesOnce, error) {
+		memberlisttest.NewClusterWithSeeds(t, 1, func(conf *memberlist.Config, _ []string) (closesOnce, error) {
 			conf.Name = "other"
 			inner, err := newService(conf)
 			s := closesOnce{inner, make(chan struct{}), &calls}

@@ -135,7 +135,7 @@ func TestClusterCallsOneOfTheServicesOwnClosers(t *testing.T) {
 	} {
 		var s serfService
 		synctest.Test(t, func(t *testing.T) {
-			memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (_ member, err error) {
+			memberlisttest.NewClusterWithSeeds(t, 1, func(conf *memberlist.Config, _ []string) (_ member, err error) {
 				s.Serf, err = newSerf(conf, "")
 				return tt.wrap(&s), err
 			})
@@ -149,8 +149,11 @@ func TestClusterCallsOneOfTheServicesOwnClosers(t *testing.T) {
 func TestKilledSerfRecordsNoLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		c := memberlisttest.NewClusterOf(t, 2, func(conf *memberlist.Config) (*serfService, error) {
+		c := memberlisttest.NewClusterWithSeeds(t, 2, func(conf *memberlist.Config, seeds []string) (*serfService, error) {
 			s, err := newSerf(conf, filepath.Join(dir, conf.Name))
+			if err == nil {
+				_, err = s.Join(seeds, false)
+			}
 			return &serfService{Serf: s}, err
 		})
 		c.Kill("n2")

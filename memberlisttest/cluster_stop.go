@@ -2,7 +2,6 @@ package memberlisttest
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/peek"
@@ -90,17 +89,8 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
-		for _, method := range closersOf(p.member) {
-			var err error
-			switch {
-			case c.serviceJoins, method.name == plainCloser(p.member):
-				err = method.call(ctx)
-			case method.takesContext: // left to the test, because few services can be closed twice
-				fmt.Fprintf(c.log.of(p.name), "memberlisttest: %s takes a context; call it yourself, or use NewClusterWithSeeds\n", method.name)
-				c.end.addCloser(func() { method.try() })
-			default:
-				err = method.try()
-			}
+		for _, method := range c.closers(p.member) {
+			err := method.call(ctx)
 			if timeout > 0 { // after a kill, errors are the rule
 				c.logError(p, method.name, err)
 			}
