@@ -1,6 +1,7 @@
 package promises
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,7 +32,7 @@ func TestBroadcastRollsFromItsLastReleaseWithoutBackpressure(t *testing.T) {
 }
 
 // runBeside runs tests that have members of two releases in one process, in virtual time. An overlay gives them a
-// folder of the release under another import path.
+// folder of the release under another import path, with the constant ReleaseCommit.
 func runBeside(t *testing.T, release, folder, tests, pattern string) {
 	all := releases(t)
 	module := filepath.Join(all[slices.IndexFunc(all, func(tr *tree) bool { return tr.name == release })].dir, folder)
@@ -44,6 +45,8 @@ func runBeside(t *testing.T, release, folder, tests, pattern string) {
 		}
 		return err
 	}))
+	constant := fmt.Sprintf("package %s\n\nconst ReleaseCommit = %q\n", folder, release)
+	replace[filepath.Join(moved, "release_commit.go")] = writeFile(t, tmp, "release_commit.go", constant)
 	out, err := output(command(t.Context(), ".", "go", "test", "-count=1", "-vet=off", "-run", pattern, "-overlay", writeOverlay(t, replace), "./"+tests))
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

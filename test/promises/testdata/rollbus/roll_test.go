@@ -33,7 +33,12 @@ type member struct {
 	malformed func() uint64
 	want      []string
 	got       sync.Map
-	missed    atomic.Int64
+	lastText  string // of its own messages
+	lastSent  time.Time
+
+	missed      atomic.Int64
+	missedEarly atomic.Int64 // the calls of Missed for a message in early
+	early       sync.Map     // by sender: see noteEarly
 }
 
 type cluster struct {
@@ -53,8 +58,18 @@ func (c *cluster) check(err error) {
 func (c *cluster) start(name string, isOld bool) {
 	conf, m := memberlist.DefaultLANConfig(), &member{name: name}
 	conf.Name, conf.Transport, conf.LogOutput, conf.EnableCompression = name, c.network.Transport(name), io.Discard, false
-	missed := func(string) { m.missed.Add(1) }
-	receive := func(_ string, msg []byte) {
+	if isOld && released.ReleaseCommit == "d042068" {
+		m.noteEarly(c.members)
+	}
+	missed := func(from string) {
+		if _, isEarly := m.early.LoadAndDelete(from); isEarly {
+			m.missedEarly.Add(1)
+		} else {
+			m.missed.Add(1)
+		}
+	}
+	receive := func(from string, msg []byte) {
+		m.forgetEarly(from, string(msg))
 		if _, twice := m.got.LoadOrStore(string(msg), true); twice {
 			c.Errorf("%s has got %s twice", name, msg)
 		}
@@ -75,15 +90,24 @@ func (c *cluster) start(name string, isOld bool) {
 	time.Sleep(2 * time.Second) // the release misses what is sent before the others list the member
 }
 
+// send sends a message, and expects it on all other members if it is accepted.
+func (c *cluster) send(from *member, text string) error {
+	if err := from.Send([]byte(text)); err != nil {
+		return err
+	}
+	from.lastText = text
+	from.lastSent = time.Now()
+	for _, m := range c.members {
+		if m != from {
+			m.want = append(m.want, text)
+		}
+	}
+	return nil
+}
+
 func (c *cluster) traffic() {
 	for i := range 40 {
-		from, text := c.members[i%len(c.members)], fmt.Sprint(time.Now().UnixMilli())
-		c.check(from.Send([]byte(text)))
-		for _, m := range c.members {
-			if m != from {
-				m.want = append(m.want, text)
-			}
-		}
+		c.check(c.send(c.members[i%len(c.members)], fmt.Sprint(time.Now().UnixMilli())))
 		time.Sleep(50 * time.Millisecond)
 	}
 }
@@ -181,13 +205,8 @@ func TestLoadOfTheReleaseIsCarriedInAMixedCluster(t *testing.T) {
 		send := func(from *member, tries int) (accepted int) {
 			for i := range tries {
 				text := fmt.Sprintf("%s %0990d", from.name, i)
-				if from.Send([]byte(text)) == nil {
+				if c.send(from, text) == nil {
 					accepted++
-					for _, m := range c.members {
-						if m != from {
-							m.want = append(m.want, text)
-						}
-					}
 				}
 				time.Sleep(4 * time.Second / time.Duration(tries))
 			}
