@@ -79,8 +79,7 @@ func NewCluster(t testing.TB, size int, configure func(*memberlist.Config)) *Clu
 // use [NewClusterWithSeeds] to test that your service does.
 //
 // If M has a method Shutdown or Close without parameters, the cluster calls one of them once, to
-// end the member's goroutines: at Kill, at Stop, or at the end of the test. The method may return an
-// error.
+// end the member's goroutines: at Kill, at Stop, or at the end of the test. It may return an error.
 // If M has the method Leave() error, [Cluster.Stop] calls it in place of the Memberlist's.
 func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(*memberlist.Config) (M, error)) *Cluster[M] {
 	t.Helper()

@@ -26,7 +26,7 @@ func (s closesOnce) Shutdown(context.Context) {
 
 func TestClusterOfLeavesShutdownWithAContextToTheTest(t *testing.T) {
 	calls := 0
-	synctest.Test(t, func(t *testing.T) {
+	f := record(t, func(t testing.TB) {
 		s := closesOnce{done: make(chan struct{}), calls: &calls}
 		t.Cleanup(func() { s.Shutdown(context.Background()) })
 		c := memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (_ closesOnce, err error) {
@@ -36,8 +36,12 @@ func TestClusterOfLeavesShutdownWithAContextToTheTest(t *testing.T) {
 		})
 		c.Kill("n1")
 	})
-	if calls != 1 {
-		t.Errorf("%d calls", calls)
+	if calls != 1 || f.failure != "" {
+		t.Errorf("%d calls, and the failure %q", calls, f.failure)
+	}
+	const advice = "Use NewClusterWithSeeds if that method takes a context"
+	if !strings.Contains(f.logged, advice) {
+		t.Errorf("the log lacks %q:\n%s", advice, f.logged)
 	}
 }
 
@@ -88,8 +92,8 @@ func TestTestMayCloseItsServiceItself(t *testing.T) {
 		c.Stop("n1")
 		c.Member("n1").Close()
 	})
-	if log := f.output.String(); f.failure != "" {
-		t.Errorf("the failure is %q, and the log:\n%s", f.failure, log)
+	if f.failure != "" {
+		t.Errorf("the failure is %q, and the log:\n%s", f.failure, f.output.String())
 	}
 }
 
