@@ -120,11 +120,13 @@ func (c *seedChecks) offer(args []string) {
 				c.lookUp(arg)
 			}
 		}
-		resolve.Each(names, func(_ int, name string) {
-			c.lookups <- struct{}{} // each part of a source makes its own offer
-			c.lookUp(name)
-			<-c.lookups
-		})
+		for _, name := range names {
+			c.lookups <- struct{}{}
+			c.running.Go(func() {
+				c.lookUp(name)
+				<-c.lookups
+			})
+		}
 	})
 }
 
