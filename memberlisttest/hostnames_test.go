@@ -1,14 +1,13 @@
 package memberlisttest_test
 
 import (
-	"context"
 	"io"
-	"net"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/seeds"
 	"github.com/swimguard/memberlist/serf"
@@ -60,13 +59,7 @@ func TestHostNamesOfNodes(t *testing.T) {
 }
 
 func TestHostNamesWithASilentNameServer(t *testing.T) {
-	system := net.DefaultResolver
-	t.Cleanup(func() { net.DefaultResolver = system })
-	dial := func(context.Context, string, string) (net.Conn, error) {
-		conn, _ := net.Pipe()
-		return conn, nil
-	}
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: dial}
+	testkit.SilenceDNS(t)
 	inManyBubbles(t, func(t *testing.T, node *serf.Serf) {
 		go seeds.Follow(t.Context(), node.Memberlist(), seeds.SRV("_gossip._tcp.invalid"))
 		for range 10 {

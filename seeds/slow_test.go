@@ -17,16 +17,6 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-func silenceDNS(t *testing.T) {
-	system := net.DefaultResolver
-	t.Cleanup(func() { net.DefaultResolver = system })
-	dial := func(context.Context, string, string) (net.Conn, error) {
-		conn, _ := net.Pipe()
-		return conn, nil
-	}
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: dial}
-}
-
 func hostNames(n int) (names []string) {
 	for i := range n {
 		names = append(names, fmt.Sprintf("seed%d.invalid", i))
@@ -54,7 +44,7 @@ func answersAfter(delay time.Duration, addresses ...string) Source {
 }
 
 func TestSlowSeedsDelayNoOther(t *testing.T) {
-	silenceDNS(t)
+	testkit.SilenceDNS(t)
 	good, silent := fixed(addressOf(1)), addresses(10, 50)
 	slow := resolve.Independent(answersAfter(time.Second, addressOf(1))) // like a slow name server
 	parsed, err := Parse(addressOf(1))
@@ -94,7 +84,7 @@ func TestSlowSeedsDelayNoOther(t *testing.T) {
 }
 
 func TestSlowDNSDelaysNoRetry(t *testing.T) {
-	silenceDNS(t)
+	testkit.SilenceDNS(t)
 	inWorld(t, func(w *world) {
 		args := append(hostNames(100), addressOf(2))
 		go w.start(0).Join(args)
@@ -118,13 +108,7 @@ func TestSlowSourceIsHeardAndNoFilterIsBypassed(t *testing.T) {
 }
 
 func TestSlowNameIsLookedUpOnce(t *testing.T) {
-	silenceDNS(t)
-	var queries atomic.Int64
-	silent := net.DefaultResolver.Dial
-	net.DefaultResolver.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-		queries.Add(1)
-		return silent(ctx, network, address)
-	}
+	queries := testkit.SilenceDNS(t)
 	inWorld(t, func(w *world) {
 		w.follow(w.start(0), fixed("a.invalid."))
 		time.Sleep(time.Millisecond)
@@ -137,7 +121,7 @@ func TestSlowNameIsLookedUpOnce(t *testing.T) {
 }
 
 func TestSilentDNSPutsOffReadinessExceptOfASeed(t *testing.T) {
-	silenceDNS(t)
+	testkit.SilenceDNS(t)
 	for _, source := range []Source{fixed("a.invalid."), DNS("a.invalid."), SRV("_a._tcp.invalid.")} {
 		inWorld(t, func(w *world) {
 			list, seed := w.start(0), w.start(1)
@@ -183,7 +167,7 @@ func TestSlowDialsAreBounded(t *testing.T) {
 
 func TestSlowDNSSendsNoCrowdToASeed(t *testing.T) {
 	testkit.Long(t)
-	silenceDNS(t)
+	testkit.SilenceDNS(t)
 	for _, members := range []int{3, 33, 200} {
 		inWorld(t, func(w *world) {
 			var dials atomic.Int64
@@ -207,7 +191,7 @@ func TestSlowDNSSendsNoCrowdToASeed(t *testing.T) {
 }
 
 func TestSlowDNSAddsNoChecksOfAMissingSeed(t *testing.T) {
-	silenceDNS(t)
+	testkit.SilenceDNS(t)
 	inWorld(t, func(w *world) {
 		var dials atomic.Int64
 		list := w.start(0, withDialCounter(&dials))

@@ -1,29 +1,14 @@
 package agent
 
 import (
-	"context"
-	"net"
-	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-// silenceDNS lets every DNS query time out, and counts the queries.
-func silenceDNS(t *testing.T) *atomic.Int64 {
-	system := net.DefaultResolver
-	t.Cleanup(func() { net.DefaultResolver = system })
-	var queries atomic.Int64
-	dial := func(context.Context, string, string) (net.Conn, error) {
-		queries.Add(1)
-		conn, _ := net.Pipe()
-		return conn, nil
-	}
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: dial}
-	return &queries
-}
-
 func TestSilentSRVNameDelaysNoOtherSeed(t *testing.T) {
-	queries := silenceDNS(t)
+	queries := testkit.SilenceDNS(t)
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a := open("a", "")
 		halfSecondLater := make(chan int, 1) // earlier than any timeout in resolv.conf
