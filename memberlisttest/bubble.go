@@ -1,6 +1,7 @@
 package memberlisttest
 
 import (
+	"errors"
 	"regexp"
 	"runtime"
 	"slices"
@@ -54,6 +55,9 @@ func leftIn(bubble string) (traces []string) {
 type bubbleEnd struct {
 	bubble    string
 	awaitsAll atomic.Bool // a cluster is from NewClusterWithSeeds
+
+	mu          sync.Mutex
+	closeErrors []error
 }
 
 // bubbleEnds has the *bubbleEnd of each bubble with a cluster.
@@ -80,10 +84,32 @@ func (b *bubbleEnd) run(t testing.TB) {
 	left := b.awaitGoroutines()
 	if len(left) > 0 {
 		t.Logf("memberlisttest: goroutines still run after the test, so synctest panics unless a later cleanup ends them. "+
-			"End them in a method of your service that is named Close or Shutdown, or when t.Context() is done. "+
-			"Use NewClusterWithSeeds if that method takes a context, if the service embeds a Serf, "+
-			"or if the goroutines need time to end. The first of %d:\n%s", len(left), left[0])
+			"%s\nThe first of %d:\n%s", b.advice(), len(left), left[0])
 	}
+}
+
+// noteCloseError keeps the error of a service's closer, which may explain a goroutine that is left.
+func (b *bubbleEnd) noteCloseError(err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.closeErrors = append(b.closeErrors, err)
+}
+
+// advice says what to change in a test that leaves goroutines.
+func (b *bubbleEnd) advice() string {
+	advice := "End them in a method of your service that is named Close or Shutdown, or when t.Context() is done. "
+	if b.awaitsAll.Load() {
+		advice += "They then have five minutes."
+	} else {
+		advice += "Use NewClusterWithSeeds if that method takes a context, if the service embeds a Serf, " +
+			"or if the goroutines need time to end, up to five minutes."
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err := errors.Join(b.closeErrors...); err != nil {
+		advice += "\nThat method must end them even if one of its steps fails, as Leave does after Kill:\n" + err.Error()
+	}
+	return advice
 }
 
 // awaitGoroutines lets virtual time pass while goroutines need it, and returns those that are left.

@@ -95,7 +95,8 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 // in production. The cluster calls neither Join nor Leave: [Cluster.Stop] only calls the service's
 // Shutdown or Close, which may take a context. The test fails if that method or create has not
 // returned after five minutes, or after [Cluster.Timeout] if that is longer. A closer that M
-// inherits from a type of this library is called after M's own.
+// inherits from a type of this library is called after M's own. The cluster closes every member, so
+// the test should call Stop instead of the service's method.
 //
 // seeds has the addresses, such as "10.0.0.1:7946", of all members that run or are being started,
 // including this one. create may wait for other members: after a second, the next of the first

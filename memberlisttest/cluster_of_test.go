@@ -45,6 +45,36 @@ func TestClusterOfLeavesShutdownWithAContextToTheTest(t *testing.T) {
 	}
 }
 
+// returnsEarly ends its worker only after a successful Leave.
+type returnsEarly struct {
+	*service
+	endWorker func()
+}
+
+func (s returnsEarly) Close() error {
+	if err := s.list.Leave(time.Minute); err != nil {
+		return err
+	}
+	s.endWorker()
+	return nil
+}
+
+func TestAdviceNamesTheCloserThatHasFailed(t *testing.T) {
+	f := record(t, func(t testing.TB) {
+		ctx, cancel := context.WithCancel(context.Background())
+		t.Cleanup(cancel)
+		c := memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (returnsEarly, error) {
+			s, err := newService(conf)
+			go func() { <-ctx.Done() }()
+			return returnsEarly{s, cancel}, err
+		})
+		c.Kill("n1")
+	})
+	if want := "the Close of n1 has returned: memberlist: shut down"; !strings.Contains(f.logged, want) {
+		t.Errorf("the log lacks %q:\n%s", want, f.logged)
+	}
+}
+
 type slowToClose struct{ *service }
 
 func (slowToClose) Close() { time.Sleep(10 * time.Minute) }

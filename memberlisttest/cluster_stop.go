@@ -2,6 +2,7 @@ package memberlisttest
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/peek"
@@ -22,8 +23,9 @@ const (
 // without a word to the others. For a host that loses power, call [Network.Partition] first.
 //
 // Go cannot kill goroutines, so Kill then calls the Shutdown or Close of the service, which can
-// still write files. Kill waits for it. A cluster from [NewClusterWithSeeds] lets no virtual time
-// pass for that, and passes a context that has ended.
+// still write files, and must end its goroutines although calls such as Leave fail. Kill waits for
+// it. A cluster from [NewClusterWithSeeds] lets no virtual time pass for that, and passes a context
+// that has ended.
 func (c *Cluster[M]) Kill(name string) {
 	c.t.Helper()
 	p := c.named(name)
@@ -91,6 +93,9 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 		defer cancel()
 		for _, method := range c.closers(p.member) {
 			err := method.call(ctx)
+			if err != nil {
+				c.end.noteCloseError(fmt.Errorf("the %s of %s has returned: %w", method.name, p.name, err))
+			}
 			if timeout > 0 { // after a kill, errors are the rule
 				c.logError(p, method.name, err)
 			}
@@ -100,7 +105,8 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 
 func (c *Cluster[M]) awaitClose(p *process[M]) {
 	c.t.Helper()
-	const advice = "it must also return if no member answers, and if its Memberlist is shut down"
+	const advice = "it must also return if no member answers, and if its Memberlist is shut down; " +
+		"if it is only slow, raise Cluster.Timeout"
 	if err := c.await(p.closed, "the Shutdown or Close of "+p.name, advice); err != nil {
 		c.t.Errorf("%v", err)
 	}
