@@ -9,23 +9,23 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// noteEarly notes the last message of each sender, if it is from the second before m starts.
+// noteEarly notes the senders that have sent a message in the second before m starts.
 //
 // Each record has the age of its sender's previous message. Release d042068 does not add the time
 // that the record waits in queues. So its members can take such a message for one from after their
-// start, and call Missed once, at the latest because of the sender's next message.
+// start, and call Missed once, at the latest because of the sender's next message. The sender may
+// be of any release, because an old member can forward its record.
 func (m *member) noteEarly(senders []*member) {
 	for _, sender := range senders {
 		if time.Since(sender.lastSent) < time.Second {
-			m.early.Store(sender.name, sender.lastText)
+			m.early.Store(sender.name, true)
 		}
 	}
 }
 
-// forgetEarly ends what noteEarly has noted, because a message of that sender has arrived.
-func (m *member) forgetEarly(from, text string) {
+// forgetEarly forgets a sender whose message has arrived, once that can no longer cause Missed.
+func (m *member) forgetEarly(from string) {
 	const missedDelay = 5 * time.Second // the release waits 2.5 s, and messages overtake each other
-	m.early.CompareAndDelete(from, text)
 	if _, isNoted := m.early.Load(from); isNoted {
 		time.AfterFunc(missedDelay, func() { m.early.Delete(from) })
 	}
@@ -38,7 +38,7 @@ func TestOnlyQueuesOfTheFirstReleaseCauseMissedForAnEarlyMessage(t *testing.T) {
 	}{
 		"all old":      {oldSenders: true, oldReceiver: true, want: 1},
 		"old receiver": {oldReceiver: true},
-		"all new":      {},
+		"new receiver": {oldSenders: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

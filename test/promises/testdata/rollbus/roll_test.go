@@ -33,12 +33,11 @@ type member struct {
 	malformed func() uint64
 	want      []string
 	got       sync.Map
-	lastText  string // of its own messages
 	lastSent  time.Time
 
 	missed      atomic.Int64
-	missedEarly atomic.Int64 // the calls of Missed for a message in early
-	early       sync.Map     // by sender: see noteEarly
+	missedEarly atomic.Int64 // the calls of Missed for a sender in early
+	early       sync.Map     // the names from noteEarly
 }
 
 type cluster struct {
@@ -69,7 +68,7 @@ func (c *cluster) start(name string, isOld bool) {
 		}
 	}
 	receive := func(from string, msg []byte) {
-		m.forgetEarly(from, string(msg))
+		m.forgetEarly(from)
 		if _, twice := m.got.LoadOrStore(string(msg), true); twice {
 			c.Errorf("%s has got %s twice", name, msg)
 		}
@@ -95,7 +94,6 @@ func (c *cluster) send(from *member, text string) error {
 	if err := from.Send([]byte(text)); err != nil {
 		return err
 	}
-	from.lastText = text
 	from.lastSent = time.Now()
 	for _, m := range c.members {
 		if m != from {
