@@ -79,7 +79,9 @@ func NewCluster(t testing.TB, size int, configure func(*memberlist.Config)) *Clu
 // use [NewClusterWithSeeds] to test that your service does.
 //
 // If M has a method Shutdown or Close without parameters, the cluster calls one of them once, to
-// end the member's goroutines: at Kill, at Stop, or at the end of the test. It may return an error.
+// end the member's goroutines: at Kill, at Stop, or at the end of the test. The method may return
+// an error. If M embeds a Serf, the cluster calls its Shutdown, and not M's Close.
+//
 // If M has the method Leave() error, [Cluster.Stop] calls it in place of the Memberlist's.
 func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(*memberlist.Config) (M, error)) *Cluster[M] {
 	t.Helper()
@@ -94,7 +96,7 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 // NewClusterWithSeeds is [NewClusterOf] for a service that joins and leaves by itself, as it must
 // in production. The cluster calls neither Join nor Leave: [Cluster.Stop] only calls the service's
 // Shutdown or Close, which may take a context. The test fails if that method or create has not
-// returned after five minutes, or after [Cluster.Timeout] if that is longer. A closer that M
+// returned after five minutes, or after [Cluster.Timeout] if that is longer. A Shutdown or Close that M
 // inherits from a type of this library is called after M's own. The cluster closes every member, so
 // the test should call Stop instead of the service's method.
 //

@@ -13,8 +13,8 @@ type closer struct {
 	call func(context.Context) error
 }
 
-// closers returns the methods that c calls to end a service. NewClusterOf calls one without a
-// context at most, because its tests may call the others, and few services can be closed twice.
+// closers returns the methods that c calls to end a service. NewClusterOf calls at most one, and
+// none that takes a context: its tests may call the others, and few services can be closed twice.
 func (c *Cluster[M]) closers(service M) []closer {
 	if c.serviceJoins {
 		return closersOf(service)
