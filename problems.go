@@ -2,6 +2,7 @@ package memberlist
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"runtime"
 	"slices"
@@ -50,6 +51,7 @@ func init() {
 	problem.Of = func(m any) *problem.List { return m.(*Memberlist).report.Log.Problems() }
 	logs.Of = func(m any) *logs.Logger { return m.(*Memberlist).report.Log }
 	peek.SeedsOf = func(m any) peek.Seeds { return m.(*Memberlist).pushPull }
+	peek.GroupContext = func(m any) (context.Context, context.CancelFunc) { return m.(*Memberlist).life.GroupContext() }
 	peek.ShareState = func(m any) { m.(*Memberlist).pushPull.ShareState() }
 }
 

@@ -107,7 +107,7 @@ func (b *bubbleEnd) advice() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err := errors.Join(b.closeErrors...); err != nil {
-		advice += "\nThat method must end them even if one of its steps fails, as Leave does after Kill:\n" + err.Error()
+		advice += "\nThat method must end them even if one of its steps fails, as Leave can after Kill:\n" + err.Error()
 	}
 	return advice
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -59,11 +60,36 @@ func (s returnsEarly) Close() error {
 	return nil
 }
 
+func TestClusterOfLetsAKilledServiceCallLeave(t *testing.T) {
+	for _, size := range testkit.Sample(t, []int{3, 33}, []int{3}) {
+		synctest.Test(t, func(t *testing.T) {
+			hasEnded := false
+			c := memberlisttest.NewClusterOf(t, size, func(conf *memberlist.Config) (returnsEarly, error) {
+				s, err := newService(conf)
+				return returnsEarly{s, func() { hasEnded = true }}, err
+			})
+			_, events := c.Member("n2").list.Subscribe(t.Context())
+			c.Kill("n1")
+			if !hasEnded {
+				t.Error("Leave has failed")
+			}
+			for e, err := range events {
+				if err != nil || e.Node.State == memberlist.StateLeft {
+					t.Fatalf("n2 has got %v and the error %v, want a failure of n1", e, err)
+				}
+				if e.Event == memberlist.NodeLeave {
+					break
+				}
+			}
+		})
+	}
+}
+
 func TestAdviceNamesTheCloserThatHasFailed(t *testing.T) {
 	f := record(t, func(t testing.TB) {
 		ctx, cancel := context.WithCancel(context.Background())
 		t.Cleanup(cancel)
-		c := memberlisttest.NewClusterOf(t, 1, func(conf *memberlist.Config) (returnsEarly, error) {
+		c := memberlisttest.NewClusterWithSeeds(t, 1, func(conf *memberlist.Config, _ []string) (returnsEarly, error) {
 			s, err := newService(conf)
 			go func() { <-ctx.Done() }()
 			return returnsEarly{s, cancel}, err

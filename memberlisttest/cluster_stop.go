@@ -19,28 +19,43 @@ const (
 	instant = time.Nanosecond
 )
 
-// Kill lets a member crash: its connections close, and its Memberlist, Serf and view.Group stop
-// without a word to the others. For a host that loses power, call [Network.Partition] first.
+// Kill lets a member crash: its connections close, it sends nothing more, and its view.Group stops
+// without a handover. For a host that loses power, call [Network.Partition] first.
 //
 // Go cannot kill goroutines, so Kill then calls the Shutdown or Close of the service, which can
-// still write files, and must end its goroutines although calls such as Leave fail. Kill waits for
-// it. A cluster from [NewClusterWithSeeds] lets no virtual time pass for that, and passes a context
-// that has ended.
+// still write files. With [NewClusterOf], the Memberlist runs until that method returns, and Kill
+// waits for it.
+//
+// With [NewClusterWithSeeds], the Memberlist and Serf stop first, and Kill lets no virtual time
+// pass. The method must end its goroutines, although Leave fails and its context has ended.
 func (c *Cluster[M]) Kill(name string) {
 	c.t.Helper()
 	p := c.named(name)
 	if p.closed != nil {
 		return
 	}
-	c.exit(p)
-	c.beginClose(p, 0)
-	if c.serviceJoins && c.end.bubble != "" {
-		c.killed = append(c.killed, p)
-		ends(p.closed, instant) // so that the test can read what a quick closer has written
+	if c.serviceJoins {
+		c.exitThenClose(p)
 	} else {
-		c.awaitClose(p)
+		p.transport.Shutdown()
+		_, stopGroup := peek.GroupContext(p.list)
+		stopGroup()
+		c.shutDown(p)
 	}
 	time.Sleep(instant) // for whatever ends with the Memberlist, such as the lock on a view's Dir
+}
+
+// exitThenClose ends the member before its service. In a bubble, it does not wait for the service.
+func (c *Cluster[M]) exitThenClose(p *process[M]) {
+	c.t.Helper()
+	c.exit(p)
+	c.beginClose(p, 0)
+	if c.end.bubble == "" {
+		c.awaitClose(p)
+		return
+	}
+	c.killed = append(c.killed, p)
+	ends(p.closed, instant) // so that the test can read what a quick closer has written
 }
 
 // Stop ends a member gracefully: it leaves the cluster, and shuts down.

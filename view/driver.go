@@ -46,7 +46,8 @@ func (s signal) raise() {
 func newDriver(list *memberlist.Memberlist) *driver {
 	d := &driver{start: time.Now(), timer: time.NewTimer(0), jobs: map[string]*job{}, changed: make(chan struct{})}
 	d.toSend, d.toReport, d.toFindPeers, d.toReadRoster = make(signal, 1), make(signal, 1), make(signal, 1), make(signal, 1)
-	d.ctx, d.cancel = context.WithCancel(peek.SeedsOf(list).Lifetime())
+	parent, _ := peek.GroupContext(list)
+	d.ctx, d.cancel = context.WithCancel(parent)
 	return d
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,13 +21,18 @@ type gracefulMember struct {
 	group    *view.Group
 	delay    time.Duration
 	jobEnded chan error
+	inLeave  atomic.Int64 // the time that Close has spent in the Leave of list
 }
 
 func (m *gracefulMember) Memberlist() *memberlist.Memberlist { return m.list }
 
 func (m *gracefulMember) Close() error {
 	time.Sleep(m.delay)
-	return errors.Join(m.group.Leave(context.Background()), m.group.Shutdown(), m.list.Leave(5*time.Second))
+	groupErr := errors.Join(m.group.Leave(context.Background()), m.group.Shutdown())
+	began := time.Now()
+	listErr := m.list.Leave(5 * time.Second)
+	m.inLeave.Store(int64(time.Since(began)))
+	return errors.Join(groupErr, listErr)
 }
 
 func startGraceful(conf *memberlist.Config, dir string, delay time.Duration) (*gracefulMember, error) {
@@ -38,7 +44,7 @@ func startGraceful(conf *memberlist.Config, dir string, delay time.Duration) (*g
 	if err != nil {
 		return nil, err
 	}
-	m := &gracefulMember{list, group, delay, make(chan error, 10)}
+	m := &gracefulMember{list: list, group: group, delay: delay, jobEnded: make(chan error, 10)}
 	go group.Lead(context.Background(), func(ctx context.Context, _ uint64) error {
 		<-ctx.Done()
 		m.jobEnded <- context.Cause(ctx)
@@ -77,8 +83,9 @@ func TestKilledLeaderHandsNothingOver(t *testing.T) {
 				if cause := <-leader.jobEnded; cause != memberlist.ErrShutdown {
 					t.Errorf("the job has ended with %v", cause)
 				}
-				if took := time.Since(began); took > 100*time.Millisecond {
-					t.Errorf("the restart has taken %v", took)
+				inLeave := time.Duration(leader.inLeave.Load()) // NewClusterOf waits for that
+				if took := time.Since(began) - inLeave; took > 100*time.Millisecond {
+					t.Errorf("the restart has taken %v, and %v in Leave", took, inLeave)
 				}
 			})
 		})

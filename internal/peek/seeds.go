@@ -12,9 +12,6 @@ type Seeds interface {
 	// Look-ups with that context know the names of a network in memory.
 	UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc)
 
-	// Lifetime returns the node's own context, which has ended when Shutdown returns.
-	Lifetime() context.Context
-
 	// IsOwnAddress reports whether an address from LookupSeeds can lead only to this node.
 	IsOwnAddress(address string) bool
 

@@ -61,12 +61,16 @@ type Life struct {
 	cancel    context.CancelCauseFunc // ends ctx with ErrShutdown
 	stop      chan struct{}           // closed by Stop when the transport is down
 	done      chan struct{}           // closed when Shutdown is over
+
+	group     context.Context // a child of ctx
+	stopGroup context.CancelFunc
 }
 
 // New returns the Life of a node. consequence says for the log why it matters that a method of the program blocks.
 func New(log *logs.Logger, meter *meter.Meter, consequence func(method string) string) *Life {
 	l := &Life{log: log, meter: meter, consequence: consequence, stop: make(chan struct{}), done: make(chan struct{})}
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
+	l.group, l.stopGroup = context.WithCancel(l.ctx)
 	l.callbacks.timer = time.AfterFunc(time.Hour, l.reportBlocked)
 	l.callbacks.timer.Stop()
 	return l
@@ -77,6 +81,9 @@ func (l *Life) Closing() bool { return l.closing.Load() }
 
 // Context returns a context that ends with ErrShutdown when Stop has been called.
 func (l *Life) Context() context.Context { return l.ctx }
+
+// GroupContext implements peek.GroupContext.
+func (l *Life) GroupContext() (context.Context, context.CancelFunc) { return l.group, l.stopGroup }
 
 // Stopped returns a channel that is closed when the transport is down. Loops end then at the latest.
 func (l *Life) Stopped() <-chan struct{} { return l.stop }

@@ -17,9 +17,6 @@ func (e *Exchanger) UntilShutdown(ctx context.Context) (context.Context, context
 	return e.life.Bind(resolve.On(ctx, e.settings.Transport))
 }
 
-// Lifetime implements peek.Seeds.
-func (e *Exchanger) Lifetime() context.Context { return e.life.Context() }
-
 // IsOwnAddress implements peek.Seeds.
 func (e *Exchanger) IsOwnAddress(address string) bool {
 	at, _ := resolve.IPAddress(address, e.settings.Port()) // Join reports the error
