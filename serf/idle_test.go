@@ -41,6 +41,7 @@ func TestEmptyQueuesAreNotPolled(t *testing.T) {
 			c.equal("the last event at "+n.name, n.events[len(n.events)-1], "user passed on")
 			c.equal("the queues at "+n.name+" are empty", read(n.Serf, (*core.Core).Backlog).Empty, true)
 		}
+		pass(nodes[0].conf.MemberlistConfig.GossipInterval) // one more round finds the queues empty
 		c.equal("rounds in the next minute", rounds(time.Minute), 0)
 
 		lone := c.start("lone", func(conf *Config) { conf.MetricLabels = []metrics.Label{sink.Label} })

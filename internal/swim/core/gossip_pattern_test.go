@@ -89,28 +89,45 @@ func BenchmarkGossipRound(b *testing.B) {
 	}
 }
 
-// X47: any two rounds in a row bring user broadcasts to the same members of the pattern. So each
-// member gets a broadcast from several others, whenever they began to pass it on.
+// X47: the quick round and the next two bring user broadcasts to all members of the pattern, even
+// without their optional packets. So each member gets a broadcast from several others, whenever they
+// began to pass it on.
 func TestUserBroadcastsMeetTheWholePattern(t *testing.T) {
 	s, now := crowdedCore(31, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = 0, 0, true })
 	now = pass(s, now, now.Truncate(gossip.PatternLasts).Add(6*gossip.PatternLasts).Sub(now))
-	const pairs = 5
+	const broadcasts = 5
 	told := map[swim.Endpoint]int{}
-	for range pairs {
+	for range broadcasts {
 		s.ExpectBroadcasts(now)
-		now = observe(s, now, s.p.GossipInterval/10, func(fx *swim.Effects) {
+		now = observe(s, now, s.p.GossipInterval*5/2, func(fx *swim.Effects) {
 			for _, d := range fx.Datagrams {
-				told[d.To]++
+				if !d.Optional {
+					told[d.To]++
+				}
 			}
 		})
 		now = pass(s, now, time.Second)
 	}
 	always := 0
 	for _, n := range told {
-		always += n / pairs
+		always += n / broadcasts
 	}
 	if always < gossip.MinUserSteps {
 		t.Errorf("%d members got every broadcast, want %d: %v", always, gossip.MinUserSteps, told)
+	}
+}
+
+func TestReceivedBroadcastsGetOneQuickRoundUnlessTheSenderHasToldAll(t *testing.T) {
+	for others, want := range map[int]int{2: 0, 3: 0, 4: 3, 31: 3} {
+		s, now := crowdedCore(others, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = 0, 0, true })
+		now = pass(s, now, time.Minute)
+		now = pass(s, now, s.rounds[roundGossip].At().Sub(now)+time.Millisecond)
+		s.ReceivedBroadcasts(now)
+		packets := 0
+		observe(s, now, s.p.GossipInterval/2, func(fx *swim.Effects) { packets += len(fx.Datagrams) })
+		if packets != want {
+			t.Errorf("%d other members: %d packets before the next regular round, want %d", others, packets, want)
+		}
 	}
 }
 

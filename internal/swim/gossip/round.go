@@ -19,7 +19,7 @@ type Round struct {
 // Begin decides what a round of that many packets carries, and takes its cost from the budgets. waiting is the length
 // of the queue. Under load the round carries only broadcasts.
 func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
-	interval, userFresh := p.params.GossipInterval, p.user.fresh > 0
+	interval, userFresh := p.params.GossipInterval, p.user.fresh
 	r := Round{Limit: p.TransmitLimit(), Needed: packets}
 	r.HasUpdates = p.load == nil && p.updates.takesUpdates(now, waiting, userFresh)
 	r.Routine = !r.HasUpdates && !userFresh
@@ -32,7 +32,7 @@ func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 		r.Needed = min(2, packets)
 	}
 	if userFresh {
-		p.user.fresh--
+		p.user.fresh = false
 		if p.user.paid.Sub(now) < userBurst*interval { // rounds for other updates must not run up a debt
 			p.user.paid = swim.MaxTime(p.user.paid, now).Add(2 * interval) // for the repeats too
 		}

@@ -153,12 +153,12 @@ func payload(i int) []byte {
 // measureEvents counts an event as missed if gossip has not brought it within 5 s. An event that the
 // sender refuses is missed by all others.
 func measureEvents(c *cluster, l load, kinds ...*kind) figures {
-	return c.timeEvents(l, spread, kinds, func(int) {})
+	return c.timeEvents(l, spread, kinds, func(int, *member) {})
 }
 
 // measureOutage is measureEvents with 2 s in which all packets are lost. Events have 20 s to arrive.
 func measureOutage(c *cluster, l load, kinds ...*kind) figures {
-	return c.timeEvents(l, 4*spread, kinds, func(i int) {
+	return c.timeEvents(l, 4*spread, kinds, func(i int, _ *member) {
 		if i == l.count/4 {
 			c.network.SetFaults(lan(1))
 			time.AfterFunc(2*time.Second, func() { c.network.SetFaults(lan(l.loss)) })
@@ -166,8 +166,11 @@ func measureOutage(c *cluster, l load, kinds ...*kind) figures {
 	})
 }
 
+// prelude runs just before a member sends event or query number i.
+type prelude func(i int, from *member)
+
 // timeEvents calls before for each event, and gives the event that long to arrive.
-func (c *cluster) timeEvents(l load, limit time.Duration, kinds []*kind, before func(i int)) figures {
+func (c *cluster) timeEvents(l load, limit time.Duration, kinds []*kind, before prelude) figures {
 	var mu sync.Mutex
 	sent, arrivals := make([]time.Time, l.count), make([][]time.Duration, l.count)
 	c.onEvent = func(payload []byte, byGossip bool) { // a push/pull does not carry the flag Coalesce
@@ -179,7 +182,7 @@ func (c *cluster) timeEvents(l load, limit time.Duration, kinds []*kind, before 
 		}
 	}
 	cost := c.apply(kinds, l, limit, func(i int, from *member) {
-		before(i)
+		before(i, from)
 		sent[i] = time.Now()
 		if err := from.UserEvent("deploy", payload(i), true); !errors.Is(err, serf.ErrBacklog) {
 			c.must(err)
@@ -192,9 +195,15 @@ func (c *cluster) timeEvents(l load, limit time.Duration, kinds []*kind, before 
 
 // measureQueries counts an answer as missed if it has not come within the default timeout.
 func measureQueries(c *cluster, l load, kinds ...*kind) figures {
+	return c.timeQueries(l, kinds, func(int, *member) {})
+}
+
+// timeQueries calls before for each query.
+func (c *cluster) timeQueries(l load, kinds []*kind, before prelude) figures {
 	var queries sync.WaitGroup
 	arrivals := make([][]time.Duration, l.count)
 	cost := c.apply(kinds, l, 2*spread, func(i int, from *member) {
+		before(i, from)
 		queries.Go(func() {
 			r, err := from.ask("load", payload(i), params{})
 			if err != nil {
