@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"time"
 )
 
 // Network is a transport in memory, on which the name of a node is a host name.
@@ -55,10 +56,11 @@ func LookupSRV(ctx context.Context, name string) ([]*net.SRV, error) {
 type system struct {
 	net.Resolver
 	network Network // replaces the name servers, unless nil
+	began   time.Time
 }
 
 func systemOf(ctx context.Context) *system {
-	s := new(system)
+	s := &system{began: time.Now()}
 	if shared := net.DefaultResolver; shared != nil {
 		s.PreferGo = shared.PreferGo
 		s.StrictErrors = shared.StrictErrors
@@ -85,12 +87,28 @@ func (s *system) ipOfNode(name string) netip.Addr {
 	return s.network.IPOfNode(name)
 }
 
-// explain turns the failure of dialNothing into the answer that the name does not exist.
+// explain turns the failure of dialNothing into the answer that the name does not exist, and marks
+// the timeouts that package net does not recognise.
 func (s *system) explain(name string, err error) error {
-	if err == nil || s.network == nil {
-		return err
+	if err != nil && s.network != nil {
+		return &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
 	}
-	return &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
+	if failure, ok := err.(*net.DNSError); ok && s.timedOutInLibc(failure) {
+		failure.IsTimeout = true
+	}
+	return err
+}
+
+// shortestTimeout is a little under a second, the shortest timeout that resolv.conf can set.
+const shortestTimeout = 900 * time.Millisecond
+
+// timedOutInLibc reports whether the C library's resolver has waited for a silent server. That
+// resolver has one error for silence, SERVFAIL and a closed port, so the duration decides. The
+// error depends on the last module in nsswitch.conf, and need not be marked as temporary.
+func (s *system) timedOutInLibc(failure *net.DNSError) bool {
+	fromLibc := failure.Server == "" // Go's own resolver names the server
+	causeKnown := failure.IsNotFound || errors.Is(failure, context.Canceled)
+	return fromLibc && !causeKnown && time.Since(s.began) >= shortestTimeout
 }
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
