@@ -51,14 +51,22 @@ func (s *Serf) JoinContext(ctx context.Context, existing []string, ignoreOld boo
 }
 
 // dial joins a former member, if the node at its address still belongs to this cluster.
-func (s *Serf) dial(to core.Contact) {
+func (s *Serf) dial(to core.Dial) {
+	if to.FromSnapshot {
+		s.log.Write(logs.SerfSnapshotJoining, to.Name, to.Addr)
+	} else {
+		s.log.Write(logs.SerfReconnecting, to.Name, to.Addr)
+	}
 	began := time.Now()
-	err := s.list.JoinIf(s.ctx, memberlist.Address{Addr: to.Addr, Name: to.Name}, func(members []*memberlist.Node) bool { return s.mayJoin(to, members) })
+	err := s.list.JoinIf(s.ctx, memberlist.Address{Addr: to.Addr, Name: to.Name}, func(members []*memberlist.Node) bool { return s.mayJoin(to.Contact, members) })
 	if err == nil {
 		s.step(func(c *core.Core, now time.Time) { c.Joined(now, began) })
 		s.log.Write(logs.SerfRejoined, to.Name, to.Addr)
+		if to.FromSnapshot {
+			s.log.Write(logs.SerfSnapshotJoined, to.Name, to.Addr)
+		}
 	} else if s.ctx.Err() == nil {
-		s.step((*core.Core).DialFailed)
+		s.step(func(c *core.Core, _ time.Time) { c.DialFailed(to.Name) })
 		s.log.Write(logs.SerfNotRejoined, to.Name, to.Addr, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/serf/internal/core"
@@ -60,6 +61,9 @@ func (s *Serf) report(fx *core.Effects) {
 	for _, r := range fx.Replies {
 		s.meter.Report(replyCounter(r), 1)
 	}
+	if fx.RejoinFailed {
+		s.log.Write(logs.SerfSnapshotNotJoined)
+	}
 	for _, d := range fx.Drops {
 		s.meter.ReportReason(meter.SerfDropped, d.Count, string(d.Reason))
 		s.log.Write(logs.SerfDropped, string(d.Reason), d.What, d.Reason.Advice())
@@ -105,6 +109,18 @@ func (s *Serf) logChange(change core.Change) {
 	if _, err := message.DecodeTags(m.Meta); err != nil && m.Live() {
 		s.drop(core.Malformed, "some tags of "+m.Name)
 	}
+}
+
+// logConflict reports two nodes with one name. This node may be either of them.
+func (s *Serf) logConflict(listed, other *memberlist.Node) {
+	if listed.Name != s.conf.NodeName {
+		s.log.Write(logs.SerfConflict, listed.Name, listed.Address(), other.Address())
+		return
+	}
+	if self, ok := s.member(listed.Name); ok && self.Address() == other.Address() {
+		other = listed
+	}
+	s.log.Write(logs.SerfOwnConflict, other.Address())
 }
 
 // metricNames holds the names of events and queries that have a metric of their own. They are few

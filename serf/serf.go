@@ -192,22 +192,27 @@ func (s *Serf) sleep(ctx context.Context, d time.Duration) {
 // program has not taken are lost, and so are those that still wait for gossip. It may be called more
 // than once, and from handlers.
 func (s *Serf) Shutdown() error {
-	if !s.stop() {
+	was := s.stop()
+	if was == SerfShutdown {
 		<-s.closed
 		return nil
 	}
 	defer close(s.closed)
 	s.list.Shutdown()
+	if was == SerfAlive {
+		s.log.Write(logs.SerfNoLeave)
+	}
 	awaitEmpty(&s.fileWriters, diskGrace)
 	awaitEmpty(&s.callbacks, callbackGrace)
 	s.log.FlushSuppressed(true)
 	return nil
 }
 
-// stop ends the protocol and tells all goroutines to end. It returns false if that was done before.
-func (s *Serf) stop() bool {
-	if s.advance(SerfShutdown) == SerfShutdown {
-		return false
+// stop ends the protocol and tells all goroutines to end. It returns the state before the call.
+func (s *Serf) stop() SerfState {
+	was := s.advance(SerfShutdown)
+	if was == SerfShutdown {
+		return was
 	}
 	s.cancel()
 	s.fileWriters.Close()
@@ -218,7 +223,7 @@ func (s *Serf) stop() bool {
 	for id := range s.asked {
 		s.endQuery(id)
 	}
-	return true
+	return was
 }
 
 func awaitEmpty(g *wait.Gate, longest time.Duration) {

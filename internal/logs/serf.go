@@ -67,3 +67,36 @@ var (
 		"If the file names a living member, the skipped lines will be lost. Otherwise it may be another program's, and no snapshot is written until it can be copied, or is deleted.",
 		"Look at the error: free space on the disk, or correct the permissions.")
 )
+
+// These lines begin like those of hashicorp/serf and have their levels, because operators and
+// programs search for them.
+var (
+	SerfNoLeave = event(warn, "shutdown without a leave",
+		"Shutdown without a Leave",
+		"Members that list this node will report it as failed.",
+		"Call `Leave` first, unless the node is going to return.")
+	SerfConflict = lasting(warn, "name conflict",
+		"Name conflict for '{member}' both {known} and {claimed} are claiming",
+		"Two other nodes have this name.",
+		"Give one of them another name.")
+	SerfOwnConflict = lasting(fault, "node name conflicts",
+		"Node name conflicts with another node at {addr}. Give one of them another name",
+		"That node has the same `NodeName` as this one.",
+		"Give one of them another name.")
+	SerfReconnecting = lasting(info, "trying a failed member",
+		"attempting reconnect to {member} {addr}",
+		"This node checks whether a failed member is back.",
+		"Nothing.")
+	SerfSnapshotJoining = lasting(info, "trying a member of the snapshot",
+		"Attempting re-join to previously known node: {member}: {addr}",
+		"This node has restarted, and looks for its cluster.",
+		"Nothing.")
+	SerfSnapshotJoined = event(info, "rejoined from the snapshot",
+		"Re-joined to previously known node: {member}: {addr}",
+		"This node has restarted, and has found its cluster.",
+		"Nothing.")
+	SerfSnapshotNotJoined = event(warn, "no member of the snapshot joined yet",
+		"Failed to re-join any previously known node. This node keeps trying",
+		"Each member of the snapshot was tried. This is normal for the first node of a cluster that restarts.",
+		"If other members are running, check the network, or join one of them.")
+)

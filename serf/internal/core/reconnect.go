@@ -23,12 +23,19 @@ type Contact struct {
 
 func contactOf(n *Node) Contact { return Contact{n.Name, n.Address()} }
 
+// Dial is an attempt to join a former member.
+type Dial struct {
+	Contact
+	FromSnapshot bool // otherwise the member has failed while this node ran
+}
+
 type search struct {
 	reaped    []Contact // the last maxReaped members that were reaped after a failure
 	reconnect deadline.Item[any]
 
 	previous  map[string]string // addresses of the snapshot's members that have not been seen yet
 	untried   []string          // their names that this pass has not dialed
+	awaited   map[string]string // the part of previous to which no dial has failed yet
 	rejoin    deadline.Item[any]
 	pause     time.Duration
 	arrivedAt time.Time // when the last join was answered that this node began before joinedAt
@@ -67,13 +74,13 @@ func (c *Core) reconnect(now time.Time) {
 	lost := slices.DeleteFunc(c.Stopped(), func(m Member) bool { return m.Status != Failed })
 	older, recent := swim.SplitLosses(lost, func(m Member) time.Time { return m.GoneAt })
 	if c.rng.IntN(live) < len(recent) {
-		c.fx.Dials = append(c.fx.Dials, contactOf(recent[c.rng.IntN(len(recent))].Node))
+		c.fx.Dials = append(c.fx.Dials, Dial{Contact: contactOf(recent[c.rng.IntN(len(recent))].Node)})
 	}
 	if len(older) > 0 && c.rng.IntN(live) < len(older) {
-		c.fx.Dials = append(c.fx.Dials, contactOf(swim.PickOlder(c.rng, older).Node))
+		c.fx.Dials = append(c.fx.Dials, Dial{Contact: contactOf(swim.PickOlder(c.rng, older).Node)})
 	}
 	if len(s.reaped) > 0 && c.rng.IntN(live*reapedIntervals) == 0 {
-		c.fx.Dials = append(c.fx.Dials, s.reaped[c.rng.IntN(len(s.reaped))])
+		c.fx.Dials = append(c.fx.Dials, Dial{Contact: s.reaped[c.rng.IntN(len(s.reaped))]})
 	}
 }
 
@@ -91,6 +98,7 @@ func (c *Core) Rejoin(now time.Time, previous, failed map[string]string) {
 	c.search.previous = previous
 	c.joining.newCluster = len(previous) == 0
 	maps.DeleteFunc(previous, func(name, _ string) bool { return c.members[name] != nil })
+	c.search.awaited = maps.Clone(previous)
 	c.rejoin(now)
 }
 
@@ -118,9 +126,15 @@ func (c *Core) rejoin(now time.Time) {
 }
 
 // DialFailed makes a lone node try the next member of its snapshot at once, because most addresses may be stale.
-func (c *Core) DialFailed(time.Time) {
-	if c.alone() && !c.leaving {
-		c.dialUntried()
+func (c *Core) DialFailed(name string) {
+	if !c.alone() || c.leaving {
+		return
+	}
+	c.dialUntried()
+	s := &c.search
+	if _, ok := s.awaited[name]; ok {
+		delete(s.awaited, name)
+		c.fx.RejoinFailed = len(s.awaited) == 0
 	}
 }
 
@@ -129,7 +143,7 @@ func (c *Core) dialUntried() {
 		name := s.untried[0]
 		s.untried = s.untried[1:]
 		if addr, ok := s.previous[name]; ok {
-			c.fx.Dials = append(c.fx.Dials, Contact{name, addr})
+			c.fx.Dials = append(c.fx.Dials, Dial{Contact: Contact{name, addr}, FromSnapshot: true})
 			return
 		}
 	}
@@ -140,6 +154,7 @@ func (c *Core) found(now time.Time, name string) {
 	c.search.forget(name)
 	if c.search.joinedAt.IsZero() && name != c.p.Name {
 		c.search.joinedAt = now
+		c.search.awaited = nil
 	}
 }
 
@@ -152,6 +167,7 @@ func (c *Core) abandon(name string) {
 func (s *search) forget(name string) {
 	s.reaped = slices.DeleteFunc(s.reaped, func(r Contact) bool { return r.Name == name })
 	delete(s.previous, name)
+	delete(s.awaited, name)
 }
 
 // Seeks reports whether this node looks for a name that is no member.

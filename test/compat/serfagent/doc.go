@@ -17,4 +17,5 @@
 // rpc_test.go and handlers_test.go compare the agent of cmd/memberlist with Serf's, and
 // agent_line_test.go does so for its link named serf. agent_move_test.go moves a cluster from one to the other and back.
 // verbs_test.go compares its verbs under the name serf with Serf's, and manual_test.go runs the examples of Serf's manual.
+// logs_test.go compares the log lines that operators search for.
 package serfagent

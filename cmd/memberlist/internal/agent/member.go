@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log"
+	"log/slog"
 	"net"
 	"syscall"
 	"time"
@@ -32,7 +33,7 @@ func SerfConfig(list *memberlist.Config, tags map[string]string) *serf.Config {
 // createMember sets list, and without -plain also node.
 func (a *Agent) createMember(in inbox) (err error) {
 	conf := a.o.Config
-	conf.Slog = a.log
+	conf.Slog = slog.New(quietShutdown{a.log.Handler()})
 	if a.console.out != nil {
 		conf.Slog, conf.LogOutput, conf.Logger = nil, nil, log.New(libraryLog{a.log}, "", 0)
 	}

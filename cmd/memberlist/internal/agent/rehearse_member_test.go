@@ -16,3 +16,13 @@ func TestRehearsalFailsIfNoHostCouldCreateTheMember(t *testing.T) {
 		t.Errorf("error %v, warnings %q", err, warnings)
 	}
 }
+
+func TestRehearsalDoesNotWarnOfItsOwnShutdown(t *testing.T) {
+	o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off"), environment{}.lookup)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if warnings, err := o.Rehearse(); err != nil || strings.Contains(fmt.Sprint(warnings), "without a leave") {
+		t.Errorf("error %v, warnings %q", err, warnings)
+	}
+}

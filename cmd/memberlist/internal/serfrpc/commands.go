@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
+	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/serf/coordinate"
 )
@@ -64,9 +65,12 @@ func (c *client) event(r request) (any, error) {
 }
 
 func (c *client) forceLeave(r request) (any, error) {
+	name := logs.Escape(r.Node)
 	if r.Prune {
+		c.Log.Info("Force leaving node (prune): " + name)
 		return nil, c.Node.RemoveFailedNodePrune(r.Node)
 	}
+	c.Log.Info("Force leaving node: " + name)
 	return nil, c.Node.RemoveFailedNode(r.Node)
 }
 
