@@ -121,13 +121,13 @@ func (d *demo) run() error {
 	return nil
 }
 
-// stop shuts down all members without leaving, and ends the child process.
+// stop shuts down all members, and ends the child process.
 func (d *demo) stop() {
 	if d.killChild != nil {
 		d.killChild()
 	}
 	for _, m := range d.members {
-		m.node.Shutdown()
+		stopMember(m.node)
 	}
 }
 

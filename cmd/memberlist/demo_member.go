@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -42,6 +43,15 @@ func demoConfig(name string, logs io.Writer) *memberlist.Config {
 	c.RetransmitMult *= 2
 	c.LogOutput = logs
 	return c
+}
+
+// stopMember ends a member when the demo is over. It leaves first, or the log would end in
+// warnings. It does not wait until the others have heard that, because they end too.
+func stopMember(node *serf.Serf) {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	node.LeaveContext(ctx)
+	node.Shutdown()
 }
 
 // startMember creates a member that has joined no other.

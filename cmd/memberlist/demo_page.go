@@ -115,6 +115,6 @@ func (d *pageDemo) stop() {
 		d.page.Close()
 	}
 	for _, host := range d.hosts {
-		host.Shutdown()
+		stopMember(host)
 	}
 }
