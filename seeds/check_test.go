@@ -90,3 +90,23 @@ func TestOnlyFollowerReportsASeedThatFallsSilent(t *testing.T) {
 		}
 	})
 }
+
+// The seed has left, and still finishes its requests.
+func TestFewMembersJoinASeedThatDrains(t *testing.T) {
+	const members = 33
+	inWorld(t, func(w *world) {
+		seed := w.start(members)
+		var lists []*memberlist.Memberlist
+		for i := range members {
+			lists = append(lists, w.start(i))
+			w.follow(lists[i], fixed(addressOf(members)))
+		}
+		w.expect(20*time.Second, members+1, lists...)
+		seed.Leave(time.Second)
+		w.joins.Store(0)
+		w.expect(time.Minute, members, lists...)
+		if joins := w.joins.Load(); joins > 45 {
+			t.Errorf("%d joins in a minute, want about 18", joins)
+		}
+	})
+}

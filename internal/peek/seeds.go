@@ -16,7 +16,8 @@ type Seeds interface {
 	IsOwnAddress(address string) bool
 
 	// Answers reports whether a node sends its member list from an IP address that LookupSeeds has
-	// returned. Neither node merges anything. For Status, a failure counts as that of a join.
+	// returned, and has not left. Neither node merges anything. For Status, a failure counts as
+	// that of a join.
 	Answers(ctx context.Context, address string) bool
 
 	// JoinMeanwhile calls work on another goroutine, and waits for it. If that takes long, it calls

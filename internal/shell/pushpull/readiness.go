@@ -30,11 +30,11 @@ func (e *Exchanger) Answers(ctx context.Context, address string) bool {
 		return false
 	}
 	to := found[0]
-	_, err = e.readTable(ctx, to)
+	remote, err := e.readTable(ctx, to)
 	if err != nil && ctx.Err() == nil {
 		e.report.Seeds.Tried(to.Addr, &Failure{Address: to.String(), Err: err})
 	}
-	return err == nil
+	return err == nil && !remote.residentAt(to).hasLeft()
 }
 
 // IsOnlySeed implements peek.Seeds.
