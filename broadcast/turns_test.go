@@ -90,3 +90,51 @@ func TestDirectMessageOvertakesARepairOverTCP(t *testing.T) {
 		}
 	})
 }
+
+// busyDelegate takes 2 ms for each direct message.
+type busyDelegate struct {
+	memberlist.NopDelegate
+	calls atomic.Int32
+}
+
+func (d *busyDelegate) NotifyMsg([]byte) {
+	d.calls.Add(1)
+	time.Sleep(2 * time.Millisecond)
+}
+
+// Receive needs 15 % of the time. NotifyMsg needs 96 % at the lower rate, where its batches are
+// never full, and 120 % at the higher one.
+func TestBusyNotifyMsgLeavesTimeForReceive(t *testing.T) {
+	const seconds, broadcastRate = 10, 150
+	for _, directRate := range []int{480, 600} {
+		synctest.Test(t, func(t *testing.T) {
+			var direct busyDelegate
+			var received atomic.Int32
+			c := &slowAtN2{t: t}
+			c.Cluster = memberlisttest.NewClusterOf(t, 3, func(conf *memberlist.Config) (*Bus, error) {
+				if conf.Name != "n2" {
+					return Create(conf, Options{})
+				}
+				conf.Delegate = &direct
+				return Create(conf, Options{Receive: func(string, []byte) {
+					received.Add(1)
+					time.Sleep(time.Millisecond)
+				}})
+			})
+			for i := range seconds * directRate {
+				if i%(directRate/10) == 0 {
+					c.broadcast(broadcastRate / 10)
+				}
+				c.sendDirect()
+				time.Sleep(time.Second / time.Duration(directRate))
+			}
+			// A broadcast waits for the direct messages before it, whose full queue takes 2.4 s.
+			if waiting := seconds*broadcastRate - received.Load(); waiting > 3*broadcastRate {
+				t.Errorf("%d direct messages a second: %d broadcasts wait", directRate, waiting)
+			}
+			if calls := direct.calls.Load(); calls < seconds*400 {
+				t.Errorf("%d direct messages a second: only %d calls of NotifyMsg", directRate, calls)
+			}
+		})
+	}
+}

@@ -1,16 +1,22 @@
 package inbox
 
 import (
+	"time"
+
 	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // heldCalls has the calls of the program that a peek.PacketLayer holds. While they are few, they
 // keep their places among the user messages. But a layer may hold calls for minutes, so beyond
-// maxInOrder one call takes turns with a batch of messages. A call never overtakes a message.
+// maxInOrder a batch of messages may overtake them. The calls then get as much time as that batch
+// has taken, so that a busy NotifyMsg leaves them half of it. A call never overtakes a message.
 type heldCalls struct {
 	queue wait.Queue[hold]
 	count peek.Held // of all holds
+
+	batchBegan time.Time // zero unless a batch that may have overtaken calls is being delivered
+	turnEnds   time.Time // until then no message overtakes a call
 }
 
 const maxInOrder = 32
@@ -50,14 +56,30 @@ func (b *Inbox) pushHold(held peek.Held) {
 	}
 }
 
+// beginTurn follows the delivery of a batch. If that has kept calls waiting, their turn begins.
+// It has at least one call, however short it is.
+func (h *heldCalls) beginTurn() (begun bool) {
+	if h.batchBegan.IsZero() {
+		return false
+	}
+	h.turnEnds = time.Now().Add(time.Since(h.batchBegan))
+	h.batchBegan = time.Time{}
+	return true
+}
+
+// mayBeOvertaken reports whether many calls are held, and their turn is over.
+func (h *heldCalls) mayBeOvertaken() bool {
+	return h.count > maxInOrder && !time.Now().Before(h.turnEnds)
+}
+
 // messageIsNext reports whether a message waits, and goes before the next held call. A message
 // that waits for an event overtakes no call, because that event may wait for the calls.
-func (q *messageQueue) messageIsNext(events *wait.Progress) bool {
+func (q *messageQueue) messageIsNext(events *wait.Progress, mayOvertake bool) bool {
 	if q.queue.Len() == 0 {
 		return false
 	}
-	mayOvertake := q.held.count > maxInOrder && events.IsDone(q.queue.First().after)
-	return mayOvertake || !q.held.isDue(q.taken)
+	overtakes := mayOvertake && events.IsDone(q.queue.First().after)
+	return overtakes || !q.held.isDue(q.taken)
 }
 
 // isDue reports whether a call waits, and all messages before it are among the taken ones.

@@ -157,23 +157,28 @@ func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 // not count towards Config.HandoffQueueDepth.
 const messageBatch = 32
 
-// batch has room for the messages, and for one held call behind them.
-type batch [messageBatch + 1]queuedMessage
+// batch has room for the messages, or for one held call.
+type batch [messageBatch]queuedMessage
 
 // take moves the oldest messages into hand and returns how many. If it returns 0, the
 // calling messageLoop must end, because the next message starts another one.
 func (q *messageQueue) take(hand *batch, events *wait.Progress) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	callsGoFirst := q.held.beginTurn()
+	mayOvertake := !callsGoFirst && q.held.mayBeOvertaken()
 	n := 0
-	for ; n < messageBatch && q.messageIsNext(events); n++ {
+	for ; n < messageBatch && q.messageIsNext(events, mayOvertake); n++ {
 		q.queue.PopInto(&hand[n])
 		q.bytes -= len(hand[n].buf)
 		q.taken++
 	}
-	if q.held.isDue(q.taken) {
-		hand[n] = q.held.pop()
-		n++
+	if n > 0 && mayOvertake {
+		q.held.batchBegan = time.Now()
+	}
+	if n == 0 && q.held.isDue(q.taken) {
+		hand[0] = q.held.pop()
+		n = 1
 	}
 	q.active = n > 0
 	return n
