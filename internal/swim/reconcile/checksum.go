@@ -25,7 +25,7 @@ type mismatch struct {
 	since      time.Time     // the first difference, or the last repair
 	difference uint32        // the latest one
 	sameSince  time.Time     // since then all differences were the same
-	wait       time.Duration // 0 before the first repair; each repair doubles it
+	wait       time.Duration // 0 before the first repair; each futile repair doubles it
 }
 
 const (
@@ -91,5 +91,6 @@ func (r *Reconciler) Differs(now time.Time, difference uint32) (repair, first bo
 func (r *Reconciler) Learned(now time.Time) {
 	if m := &r.mismatch; m.wait > 0 && now.Sub(m.since) <= 2*r.p.ProbeInterval {
 		r.futileRepairs = rate.Limiter{}
+		m.wait = min(m.wait, r.p.ProbeInterval)
 	}
 }

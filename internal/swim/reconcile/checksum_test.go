@@ -31,16 +31,21 @@ func TestWhenRepairsBegin(t *testing.T) {
 		}
 	}
 	changing := func(_ time.Time, second int) uint32 { return uint32(1 + second%127) }
+	changingAndLearns := func(now time.Time, second int) uint32 {
+		r.Learned(now)
+		return changing(now, second)
+	}
 	for name, tt := range map[string]struct {
 		difference func(time.Time, int) uint32
 		seconds    int
 		want       []int
 	}{
-		"it never agrees":                    {agreesEvery(1000, false), 200, []int{1, 2, 4, 8, 16, 61, 121, 181}},
-		"it agrees with some members":        {agreesEvery(2, false), 200, []int{1, 3, 5, 7, 9, 61, 121, 181}},
-		"only one other node differs":        {agreesEvery(1, false), 200, nil},
-		"it misses one update after another": {agreesEvery(2, true), 16, []int{1, 3, 5, 7, 9, 11, 13, 15}},
-		"the difference keeps changing":      {changing, 200, []int{3, 9, 21, 45, 93, 189}},
+		"it never agrees":                     {agreesEvery(1000, false), 200, []int{1, 2, 4, 8, 16, 61, 121, 181}},
+		"it agrees with some members":         {agreesEvery(2, false), 200, []int{1, 3, 5, 7, 9, 61, 121, 181}},
+		"only one other node differs":         {agreesEvery(1, false), 200, nil},
+		"it misses one update after another":  {agreesEvery(2, true), 16, []int{1, 3, 5, 7, 9, 11, 13, 15}},
+		"the difference keeps changing":       {changing, 200, []int{3, 9, 21, 45, 93, 189}},
+		"it keeps changing, and repairs help": {changingAndLearns, 30, []int{3, 9, 15, 21, 27}},
 	} {
 		r = reconcilerOf(8, time.Unix(0, 0))
 		if got := repairsIn(&r, tt.seconds, tt.difference); !slices.Equal(got, tt.want) {
