@@ -56,10 +56,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: stable # as for the released binaries
-      - run: |
-          for module in . dropin dropin/serf promcollector quictransport view; do
-            go test -C "$module" -short ./...
-          done
+      - run: make test
 
   list-gates:
     runs-on: ubuntu-latest

@@ -19,6 +19,7 @@
 //	stored_test.go    the files in testdata; stored_*_test.go write and open each kind
 //	cluster_test.go   mixed clusters of real agents, in a rolling replacement
 //	pin_test.go       the version of the library that the nested modules require
+//	nested_test.go    each release's nested modules, compiled with today's library
 //	tree_test.go, source_test.go, agent_test.go
 //	                  a commit as a folder, as checked source, and as a running agent
 package promises

@@ -14,12 +14,11 @@ var pinned = regexp.MustCompile(`(?m)` + project + ` (?:v\S*\d{14}-([0-9a-f]{12}
 func TestPinHasTheNewestRelease(t *testing.T) {
 	all := releases(t)
 	newest := all[len(all)-1].name
-	nested := []string{"dropin", "dropin/serf", "promcollector", "quictransport", "view"}
 	library := []string{"go.mod", "*.go", ":!*_test.go", ":!cmd", ":!examples", ":!interop", ":!test", ":!internal/test", ":!internal/tools"}
-	for _, module := range nested {
+	for _, module := range nestedModules {
 		library = append(library, ":!"+module)
 	}
-	for _, module := range nested {
+	for _, module := range nestedModules {
 		m := pinned.FindStringSubmatch(readFile(t, today.dir, module+"/go.mod"))
 		if m == nil {
 			t.Fatalf("%s does not require the library", module)
