@@ -28,13 +28,16 @@ type slowAtN2 struct {
 	t *testing.T
 }
 
-func newSlowAtN2(t *testing.T, takes time.Duration) *slowAtN2 {
+func newSlowAtN2(t *testing.T, takes time.Duration, changes ...func(*memberlist.Config)) *slowAtN2 {
 	c := &slowAtN2{t: t}
 	c.Cluster = memberlisttest.NewClusterOf(t, 3, func(conf *memberlist.Config) (*Bus, error) {
 		if conf.Name != "n2" {
 			return Create(conf, Options{})
 		}
 		conf.Delegate, conf.Events = &c.callCounter, &c.callCounter
+		for _, change := range changes {
+			change(conf)
+		}
 		return Create(conf, Options{Receive: func(string, []byte) {
 			c.received.Add(1)
 			time.Sleep(takes)
@@ -91,15 +94,18 @@ func TestDirectMessageOvertakesARepairOverTCP(t *testing.T) {
 	})
 }
 
-// busyDelegate takes 2 ms for each direct message.
+// busyDelegate takes a fixed time for each direct message.
 type busyDelegate struct {
 	memberlist.NopDelegate
+	takes time.Duration
 	calls atomic.Int32
 }
 
+func (d *busyDelegate) install(conf *memberlist.Config) { conf.Delegate = d }
+
 func (d *busyDelegate) NotifyMsg([]byte) {
 	d.calls.Add(1)
-	time.Sleep(2 * time.Millisecond)
+	time.Sleep(d.takes)
 }
 
 // Receive needs 15 % of the time. NotifyMsg needs 96 % at the lower rate, where its batches are
@@ -108,19 +114,8 @@ func TestBusyNotifyMsgLeavesTimeForReceive(t *testing.T) {
 	const seconds, broadcastRate = 10, 150
 	for _, directRate := range []int{480, 600} {
 		synctest.Test(t, func(t *testing.T) {
-			var direct busyDelegate
-			var received atomic.Int32
-			c := &slowAtN2{t: t}
-			c.Cluster = memberlisttest.NewClusterOf(t, 3, func(conf *memberlist.Config) (*Bus, error) {
-				if conf.Name != "n2" {
-					return Create(conf, Options{})
-				}
-				conf.Delegate = &direct
-				return Create(conf, Options{Receive: func(string, []byte) {
-					received.Add(1)
-					time.Sleep(time.Millisecond)
-				}})
-			})
+			direct := &busyDelegate{takes: 2 * time.Millisecond}
+			c := newSlowAtN2(t, time.Millisecond, direct.install)
 			for i := range seconds * directRate {
 				if i%(directRate/10) == 0 {
 					c.broadcast(broadcastRate / 10)
@@ -129,7 +124,7 @@ func TestBusyNotifyMsgLeavesTimeForReceive(t *testing.T) {
 				time.Sleep(time.Second / time.Duration(directRate))
 			}
 			// A broadcast waits for the direct messages before it, whose full queue takes 2.4 s.
-			if waiting := seconds*broadcastRate - received.Load(); waiting > 3*broadcastRate {
+			if waiting := seconds*broadcastRate - c.received.Load(); waiting > 3*broadcastRate {
 				t.Errorf("%d direct messages a second: %d broadcasts wait", directRate, waiting)
 			}
 			if calls := direct.calls.Load(); calls < seconds*400 {
@@ -137,4 +132,20 @@ func TestBusyNotifyMsgLeavesTimeForReceive(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBlockedNotifyMsgDelaysTheNextMessageBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		direct := &busyDelegate{takes: 10 * time.Second}
+		c := newSlowAtN2(t, 20*time.Millisecond, direct.install)
+		c.broadcast(1000)
+		for range 2 {
+			time.Sleep(time.Second)
+			c.sendDirect()
+		}
+		time.Sleep(direct.takes + time.Second)
+		if calls := direct.calls.Load(); calls != 2 {
+			t.Errorf("%d calls of NotifyMsg 2 s after the first has returned, want 2", calls)
+		}
+	})
 }

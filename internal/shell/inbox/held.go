@@ -21,6 +21,9 @@ type heldCalls struct {
 
 const maxInOrder = 32
 
+// maxTurn keeps one NotifyMsg that has blocked from delaying the messages for as long again.
+const maxTurn = time.Second
+
 // hold is the calls that one message has caused.
 type hold struct {
 	calls  peek.Held
@@ -62,7 +65,7 @@ func (h *heldCalls) beginTurn() (begun bool) {
 	if h.batchBegan.IsZero() {
 		return false
 	}
-	h.turnEnds = time.Now().Add(time.Since(h.batchBegan))
+	h.turnEnds = time.Now().Add(min(time.Since(h.batchBegan), maxTurn))
 	h.batchBegan = time.Time{}
 	return true
 }
