@@ -74,7 +74,7 @@ var (
 	SerfNoLeave = event(warn, "shutdown without a leave",
 		"Shutdown without a Leave",
 		"Members that list this node will report it as failed.",
-		"Call `Leave` first, unless the node is going to return.")
+		"Call `Leave` first, unless the node is going to return, or has lost its name to another.")
 	SerfConflict = lasting(warn, "name conflict",
 		"Name conflict for '{member}' both {known} and {claimed} are claiming",
 		"Two other nodes have this name.",

@@ -133,8 +133,10 @@ func (a *Agent) serveForget(ctx context.Context, r ForgetRequest) (_ any, err er
 		a.server.Forget(r.Member, r.Prune)
 		return Done{name + " is forgotten by this member only, because it runs with -plain; repeat this on each agent"}, nil
 	case r.Prune:
+		a.log.Info("Force leaving node (prune): " + name)
 		err = a.node.RemoveFailedNodePrune(r.Member)
 	default:
+		a.log.Info("Force leaving node: " + name)
 		err = a.node.RemoveFailedNode(r.Member)
 	}
 	a.list.ForgetMember(r.Member) // Serf does so too, but perhaps after the answer
