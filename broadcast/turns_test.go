@@ -108,30 +108,50 @@ func (d *busyDelegate) NotifyMsg([]byte) {
 	time.Sleep(d.takes)
 }
 
-// Receive needs 15 % of the time. NotifyMsg needs 96 % at the lower rate, where its batches are
-// never full, and 120 % at the higher one.
+// load sends direct messages and broadcasts at these rates a second, which are multiples of ten.
+func (c *slowAtN2) load(seconds, directRate, broadcastRate int) {
+	for i := range seconds * directRate {
+		if i%(directRate/10) == 0 {
+			c.broadcast(broadcastRate / 10)
+		}
+		c.sendDirect()
+		time.Sleep(time.Second / time.Duration(directRate))
+	}
+}
+
 func TestBusyNotifyMsgLeavesTimeForReceive(t *testing.T) {
-	const seconds, broadcastRate = 10, 150
-	for _, directRate := range []int{480, 600} {
+	const seconds = 30
+	for name, row := range map[string]struct{ directRate, broadcastRate, mayWait int }{
+		// A broadcast waits for the direct messages before it, whose full queue takes 2.4 s.
+		"NotifyMsg falls behind":  {600, 150, 3 * 150},
+		"NotifyMsg just keeps up": {480, 400, 8200},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			direct := &busyDelegate{takes: 2 * time.Millisecond}
 			c := newSlowAtN2(t, time.Millisecond, direct.install)
-			for i := range seconds * directRate {
-				if i%(directRate/10) == 0 {
-					c.broadcast(broadcastRate / 10)
-				}
-				c.sendDirect()
-				time.Sleep(time.Second / time.Duration(directRate))
-			}
-			// A broadcast waits for the direct messages before it, whose full queue takes 2.4 s.
-			if waiting := seconds*broadcastRate - c.received.Load(); waiting > 3*broadcastRate {
-				t.Errorf("%d direct messages a second: %d broadcasts wait", directRate, waiting)
+			c.load(seconds, row.directRate, row.broadcastRate)
+			if waiting := seconds*row.broadcastRate - int(c.received.Load()); waiting > row.mayWait {
+				t.Errorf("%s: %d broadcasts wait", name, waiting)
 			}
 			if calls := direct.calls.Load(); calls < seconds*400 {
-				t.Errorf("%d direct messages a second: only %d calls of NotifyMsg", directRate, calls)
+				t.Errorf("%s: only %d calls of NotifyMsg", name, calls)
 			}
 		})
 	}
+}
+
+// NotifyMsg needs 70 % of the time, and the broadcasts can wait.
+func TestBulkSendDisplacesNoDirectMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		direct := &busyDelegate{takes: 2 * time.Millisecond}
+		c := newSlowAtN2(t, 5*time.Millisecond, direct.install)
+		c.broadcast(3000)
+		c.load(20, 350, 0)
+		time.Sleep(15 * time.Second)
+		if direct.calls.Load() != 20*350 || c.received.Load() != 3000 {
+			t.Errorf("%d direct messages and %d broadcasts have arrived", direct.calls.Load(), c.received.Load())
+		}
+	})
 }
 
 func TestBlockedNotifyMsgDelaysTheNextMessageBriefly(t *testing.T) {
@@ -139,11 +159,11 @@ func TestBlockedNotifyMsgDelaysTheNextMessageBriefly(t *testing.T) {
 		direct := &busyDelegate{takes: 10 * time.Second}
 		c := newSlowAtN2(t, 20*time.Millisecond, direct.install)
 		c.broadcast(1000)
-		for range 2 {
-			time.Sleep(time.Second)
-			c.sendDirect()
-		}
-		time.Sleep(direct.takes + time.Second)
+		time.Sleep(time.Second)
+		c.sendDirect()
+		time.Sleep(time.Second)
+		c.load(2, 1000, 0) // overflows the queue
+		time.Sleep(direct.takes - time.Second)
 		if calls := direct.calls.Load(); calls != 2 {
 			t.Errorf("%d calls of NotifyMsg 2 s after the first has returned, want 2", calls)
 		}

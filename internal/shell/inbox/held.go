@@ -9,20 +9,28 @@ import (
 
 // heldCalls has the calls of the program that a peek.PacketLayer holds. While they are few, they
 // keep their places among the user messages. But a layer may hold calls for minutes, so beyond
-// maxInOrder a batch of messages may overtake them. The calls then get as much time as that batch
-// has taken, so that a busy NotifyMsg leaves them half of it. A call never overtakes a message.
+// maxInOrder the calls take turns with batches of messages. A call never overtakes a message.
+//
+// A turn is one call while nothing is lost, because the layer has more room than the message queue.
+// If that queue overflows anyway, or over maxHeld calls wait, a turn is as long as the batch was.
 type heldCalls struct {
 	queue wait.Queue[hold]
 	count peek.Held // of all holds
 
 	batchBegan time.Time // zero unless a batch that may have overtaken calls is being delivered
+	dropped    uint64    // messageQueue.dropped at batchBegan
 	turnEnds   time.Time // until then no message overtakes a call
 }
 
-const maxInOrder = 32
+const (
+	maxInOrder = 32
 
-// maxTurn keeps one NotifyMsg that has blocked from delaying the messages for as long again.
-const maxTurn = time.Second
+	// maxHeld is the backlog at which package broadcast slows its senders down.
+	maxHeld = 8000
+
+	// maxTurn keeps one NotifyMsg that has blocked from delaying the messages for as long again.
+	maxTurn = time.Second
+)
 
 // hold is the calls that one message has caused.
 type hold struct {
@@ -60,12 +68,13 @@ func (b *Inbox) pushHold(held peek.Held) {
 }
 
 // beginTurn follows the delivery of a batch. If that has kept calls waiting, their turn begins.
-// It has at least one call, however short it is.
-func (h *heldCalls) beginTurn() (begun bool) {
+func (h *heldCalls) beginTurn(dropped uint64) (begun bool) {
 	if h.batchBegan.IsZero() {
 		return false
 	}
-	h.turnEnds = time.Now().Add(min(time.Since(h.batchBegan), maxTurn))
+	if dropped > h.dropped || h.count > maxHeld {
+		h.turnEnds = time.Now().Add(min(time.Since(h.batchBegan), maxTurn))
+	}
 	h.batchBegan = time.Time{}
 	return true
 }

@@ -165,7 +165,7 @@ type batch [messageBatch]queuedMessage
 func (q *messageQueue) take(hand *batch, events *wait.Progress) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	callsGoFirst := q.held.beginTurn()
+	callsGoFirst := q.held.beginTurn(q.dropped.Load())
 	mayOvertake := !callsGoFirst && q.held.mayBeOvertaken()
 	n := 0
 	for ; n < messageBatch && q.messageIsNext(events, mayOvertake); n++ {
@@ -175,6 +175,7 @@ func (q *messageQueue) take(hand *batch, events *wait.Progress) int {
 	}
 	if n > 0 && mayOvertake {
 		q.held.batchBegan = time.Now()
+		q.held.dropped = q.dropped.Load()
 	}
 	if n == 0 && q.held.isDue(q.taken) {
 		hand[0] = q.held.pop()
