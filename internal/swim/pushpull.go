@@ -2,6 +2,7 @@ package swim
 
 import (
 	"net/netip"
+	"slices"
 	"strconv"
 
 	"github.com/swimguard/memberlist/internal/wire"
@@ -67,6 +68,16 @@ func (s *Sighting) Itself() *wire.NodeState {
 		}
 	}
 	return nil
+}
+
+// HasLeft reports whether the node that has answered has left, so that no join makes it a member.
+func (s *Sighting) HasLeft() bool {
+	if itself := s.Itself(); itself != nil {
+		return State(itself.State) == Left
+	}
+	return slices.ContainsFunc(s.States, func(r wire.NodeState) bool {
+		return AddrPort(r.Addr, r.Port) == s.At.Addr && State(r.State) == Left
+	})
 }
 
 // Names returns the names of the members for a log line.

@@ -34,7 +34,7 @@ func (e *Exchanger) Answers(ctx context.Context, address string) bool {
 	if err != nil && ctx.Err() == nil {
 		e.report.Seeds.Tried(to.Addr, &Failure{Address: to.String(), Err: err})
 	}
-	return err == nil && !remote.residentAt(to).hasLeft()
+	return err == nil && !remote.sighting(to).HasLeft()
 }
 
 // IsOnlySeed implements peek.Seeds.

@@ -35,14 +35,14 @@ import (
 // An attacker with the key who reaches both sides of a partition can answer in the names of the
 // lost members, at its own address. The sides may then stay apart until the program calls Join.
 func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, s *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {
+	if kind == swim.DialSeed && s.HasLeft() {
+		return false, false // its process has not ended yet
+	}
 	ids, alone := swim.ReceivedIDs(s.Cluster), s.Members == 1
 	l, seeds := h.named(to.Name), h.seedsAt(kind, to, s.At.Addr)
 	hasFormerID := l != nil && l.cluster.Intersects(ids)
 	ours = cluster.Intersects(ids) || hasFormerID
 	if itself := s.Itself(); itself != nil && kind != swim.DialPushPull {
-		if kind == swim.DialSeed && swim.State(itself.State) == swim.Left {
-			return false, false // its process has not ended yet
-		}
 		ours = ours || slices.ContainsFunc(seeds, func(s *seed) bool { return s.had(string(itself.Name)) })
 	}
 	justCrashed := l != nil && l.alone && now.Sub(l.since) <= 3*restartIntervals*h.p.ProbeInterval
