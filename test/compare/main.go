@@ -2,7 +2,7 @@
 // the figures that are clearly worse or better. Package scenario has the service and the figures.
 //
 //	make compare                                # this checkout against the last release
-//	make compare REV=v0.1.0 NEW=HEAD            # two commits
+//	make compare REV=HEAD~1 NEW=HEAD            # two commits
 //	make compare OPS='seed outage' SIZES=33     # some operations and sizes
 //
 // Each operation runs with package broadcast among 3, 33 and 100 members, and with package serf
@@ -28,6 +28,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/swimguard/memberlist/test/internal/program"
 )
@@ -61,7 +62,7 @@ func main() {
 }
 
 func run() error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	defer program.Clean()
 

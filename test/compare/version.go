@@ -68,7 +68,7 @@ func findVersion(rev string) (*version, error) {
 	git.Stderr = os.Stderr
 	hash, err := git.Output()
 	if err != nil {
-		return nil, fmt.Errorf("git finds no commit %q (a shallow clone needs git fetch --unshallow): %w", rev, err)
+		return nil, fmt.Errorf("git finds no commit %q (a shallow clone needs git fetch --unshallow)", rev)
 	}
 	return &version{name: string(hash[:8]), commit: strings.TrimSpace(string(hash))}, nil
 }
