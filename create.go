@@ -20,6 +20,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/shell/inbox"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/shell/pushpull"
@@ -194,11 +195,10 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 	m.channel.Sender, m.channel.Streams = m.sender, m.streams
 	m.pushPull = pushpull.New(pushpull.Settings{
 		Port:         c.bindPort,
-		DNSConfig:    c.dnsConfigPath,
-		Transport:    m.transport,
 		AllowIP:      c.IPAllowed,
 		VersionError: func(why *swim.Mismatch) error { return (*VersionError)(why) },
 	}, p, m.streams, m.identity, d, b, r, l)
+	m.joiner = joining.New(joining.Settings{Port: c.bindPort, DNSConfig: c.dnsConfigPath, Transport: m.transport}, m.pushPull, d, b, r, l)
 
 	m.own.watches = map[swim.Watch]*Watch{}
 	d.Connect(m.outputs())
@@ -213,7 +213,7 @@ func afterStartup(s *core.Core, now time.Time) {
 // outputs says which part carries out which effect of a step.
 func (m *Memberlist) outputs() driver.Outputs {
 	c, l, r, d, b, id := m.config, m.life, m.report, m.driver, m.inbox, m.identity
-	sender, streams, pushPull, watches, slot := m.sender, m.streams, m.pushPull, m.own.watches, m.channel
+	sender, streams, pushPull, joiner, watches, slot := m.sender, m.streams, m.pushPull, m.joiner, m.own.watches, m.channel
 	return driver.Outputs{
 		Problems:  m.examiner().publish,
 		CloseWire: streams.CloseWire,
@@ -232,6 +232,8 @@ func (m *Memberlist) outputs() driver.Outputs {
 					streams.OpenWire(dial)
 				case swim.DialPing:
 					streams.Ping(dial)
+				case swim.DialSeed:
+					return joiner.Retry(dial)
 				default:
 					return pushPull.Dial(dial)
 				}

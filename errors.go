@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist/internal/reason"
-	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
@@ -137,7 +137,7 @@ type JoinFailure struct {
 }
 
 // Error names the address and the cause.
-func (f *JoinFailure) Error() string { return (*pushpull.Failure)(f).Error() }
+func (f *JoinFailure) Error() string { return (*joining.Failure)(f).Error() }
 
 // Unwrap returns the cause.
 func (f *JoinFailure) Unwrap() error { return f.Err }

@@ -14,6 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/shell/inbox"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/shell/pushpull"
@@ -44,6 +45,7 @@ type Memberlist struct {
 	sender   *packet.Sender
 	streams  *stream.Streams
 	pushPull *pushpull.Exchanger
+	joiner   *joining.Joiner
 	channel  *channel.Slot
 
 	own          ownState

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 	"github.com/swimguard/memberlist/internal/shell/pushpull"
 	"github.com/swimguard/memberlist/internal/shell/stream"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
@@ -222,7 +223,7 @@ func TestShutdownWithEverythingInFlight(t *testing.T) {
 		// Two callbacks still block. No other callback starts after Shutdown has
 		// returned.
 		if left := testkit.Goroutines(); strings.Count(left, "goroutine ") == 0 ||
-			nodetest.CallsIn(left, (*driver.Driver).Run, (*pushpull.Exchanger).Dial, (*stream.Streams).Ping, (*stream.Streams).OpenWire) > 0 {
+			nodetest.CallsIn(left, (*driver.Driver).Run, (*pushpull.Exchanger).Dial, (*joining.Joiner).Retry, (*stream.Streams).Ping, (*stream.Streams).OpenWire) > 0 {
 			t.Errorf("after Shutdown:\n%s", left)
 		}
 		close(release)

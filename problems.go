@@ -18,8 +18,8 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/shell/inbox"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 	"github.com/swimguard/memberlist/internal/shell/life"
-	"github.com/swimguard/memberlist/internal/shell/pushpull"
 	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
@@ -50,7 +50,7 @@ func (s Status) Problems() (all []Problem) {
 func init() {
 	problem.Of = func(m any) *problem.List { return m.(*Memberlist).report.Log.Problems() }
 	logs.Of = func(m any) *logs.Logger { return m.(*Memberlist).report.Log }
-	peek.SeedsOf = func(m any) peek.Seeds { return m.(*Memberlist).pushPull }
+	peek.SeedsOf = func(m any) peek.Seeds { return m.(*Memberlist).joiner }
 	peek.GroupContext = func(m any) (context.Context, context.CancelFunc) { return m.(*Memberlist).life.GroupContext() }
 	peek.ShareState = func(m any) { m.(*Memberlist).pushPull.ShareState() }
 }
@@ -156,7 +156,7 @@ func (e *examination) seeds(c *core.Condition) {
 		c.Listed[at] = !e.report.Seeds.Refuses(at)
 	}
 	absent := e.report.Seeds.Absence(c.Listed)
-	failed := s.JoinError != "" && !errors.Is(joinErr, pushpull.ErrNobodyElse)
+	failed := s.JoinError != "" && !errors.Is(joinErr, joining.ErrNobodyElse)
 	hasList, isNew := len(c.Listed) > 0 && e.report.Seeds.Current(), !e.report.HasJoined()
 	missesOthers := s.Alone && (failed || !c.OnlySeed)
 	if hasList {

@@ -22,8 +22,6 @@ func RemoteOf(states []wire.NodeState) *Remote {
 	return remote
 }
 
-func (s *Remote) UserState() []byte { return s.user }
-
 // Names returns the names in the table.
 func (s *Remote) Names() (names []string) {
 	s.batches(false, func(states []wire.NodeState) bool {
@@ -33,8 +31,4 @@ func (s *Remote) Names() (names []string) {
 		return true
 	})
 	return names
-}
-
-func (e *Exchanger) SeedFailed(at any, err error) {
-	e.notFound(swim.Dial{Kind: swim.DialSeed}, at, err)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -37,7 +38,7 @@ func (e *Exchanger) judge(remote *Remote) (err error) {
 	if err := e.judgeIdentity(remote); err != nil {
 		return err
 	}
-	return e.program.NotifyMerge(func() []*swim.Node { return e.asNodes(remote) })
+	return e.program.NotifyMerge(func() []*swim.Node { return e.AsNodes(remote) })
 }
 
 // judgeIdentity returns an error if this node would refuse the other node of a join, which comes first in its table.
@@ -151,4 +152,17 @@ func (e *Exchanger) portOf(port uint16) uint16 {
 		return e.settings.Port()
 	}
 	return port
+}
+
+// noteMerge follows the last part of a merge. The first one that leaves this node with another member is its join.
+func (e *Exchanger) noteMerge() {
+	if e.firstMerge.Load() == nil && !driver.Get(e.driver, (*core.Core).Alone) {
+		e.firstMerge.CompareAndSwap(nil, backport.New(e.inbox.Delivered()))
+	}
+}
+
+// HasMerged reports whether the events of that merge have been delivered.
+func (e *Exchanger) HasMerged() bool {
+	delivered := e.firstMerge.Load()
+	return delivered != nil && (*delivered)()
 }

@@ -1,7 +1,6 @@
 package pushpull_test
 
 import (
-	"io"
 	"net"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/pushpull"
 	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -136,23 +134,4 @@ func TestJoinIfReturnsWithTheMembersListed(t *testing.T) {
 			t.Errorf("%v, %d members", err, a.NumMembers())
 		}
 	})
-}
-
-func TestMemberWarnsOnlyOfASeedThatRefusesIt(t *testing.T) {
-	for _, tt := range []struct {
-		at       any
-		err      error
-		warnings int
-	}{{nil, io.EOF, 0}, {"10.0.0.9", &net.OpError{Err: io.EOF}, 0}, {"10.0.0.9", reason.ErrMergeRejected, 1}} {
-		synctest.Test(t, func(t *testing.T) {
-			c, _ := nodetest.TapConfig("a")
-			lines := nodetest.RecordLog(c)
-			m := nodetest.Start(t, c)
-			nodetest.Befriend(m)
-			exchangerOf(m).SeedFailed(tt.at, tt.err)
-			if strings.Count(lines.Text(), "[WARN]") != tt.warnings || !strings.Contains(lines.Text(), "join") {
-				t.Errorf("%+v:\n%s", tt, lines.Text())
-			}
-		})
-	}
 }

@@ -43,7 +43,7 @@ func (e *Exchanger) followReferral(ctx context.Context, answer *Remote) *Remote 
 	var table *Remote
 	err = e.settings.AllowIP(referral.Member.Addr.Addr().AsSlice())
 	if err == nil {
-		table, err = e.readTable(ctx, referral.Member)
+		table, err = e.ReadTable(ctx, referral.Member)
 	}
 	if err == nil {
 		err = errNotTheSeedsTable

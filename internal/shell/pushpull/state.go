@@ -225,6 +225,9 @@ const stateBatch = 256
 
 var batchPool = sync.Pool{New: func() any { return new([stateBatch]wire.NodeState) }}
 
+// UserState returns the user state that has come with the table.
+func (s *Remote) UserState() []byte { return s.user }
+
 func (s *Remote) count() (n int) {
 	for _, e := range s.nodes {
 		n += e.n
@@ -232,7 +235,8 @@ func (s *Remote) count() (n int) {
 	return n
 }
 
-func (e *Exchanger) asNodes(remote *Remote) (nodes []*swim.Node) {
+// AsNodes returns the members in a table.
+func (e *Exchanger) AsNodes(remote *Remote) (nodes []*swim.Node) {
 	remote.batches(false, func(states []wire.NodeState) bool {
 		for i := range states {
 			state := &states[i]

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 )
@@ -17,7 +17,7 @@ import (
 func dialUnknownSeed(m *memberlist.Memberlist, peek bool) {
 	defer func(system *net.Resolver) { net.DefaultResolver = system }(net.DefaultResolver)
 	net.DefaultResolver = &net.Resolver{PreferGo: true}
-	nodetest.PartOf[pushpull.Exchanger](m).Dial(swim.Dial{Kind: swim.DialSeed, Peek: peek, To: swim.Endpoint{Host: "web..example"}})
+	nodetest.PartOf[joining.Joiner](m).Retry(swim.Dial{Kind: swim.DialSeed, Peek: peek, To: swim.Endpoint{Host: "web..example"}})
 }
 
 func TestUnresolvedSeedIsBlamedOnDNS(t *testing.T) {

@@ -1,4 +1,4 @@
-package pushpull
+package joining
 
 import (
 	"io"

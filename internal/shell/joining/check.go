@@ -1,4 +1,4 @@
-package pushpull
+package joining
 
 import (
 	"context"
@@ -33,12 +33,12 @@ const (
 )
 
 // JoinMeanwhile implements peek.Seeds.
-func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work func(context.Context)) {
+func (j *Joiner) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work func(context.Context)) {
 	limit := joinParallel
-	if e.inbox.Alone() {
+	if j.inbox.Alone() {
 		limit = maxChecks
 	}
-	c := e.newChecks(ctx, limit)
+	c := j.newChecks(ctx, limit)
 	defer c.stop()
 	c.skip = m.Skip
 	c.delay = offerDelay + m.CheckDelay
@@ -51,7 +51,7 @@ func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work fu
 		case <-c.ctx.Done():
 			return
 		case to := <-c.answered:
-			if c.ctx.Err() == nil && !e.hasMemberAt(to.Addr) {
+			if c.ctx.Err() == nil && !j.hasMemberAt(to.Addr) {
 				m.Join(joinArgument(to))
 			}
 		}
@@ -59,21 +59,21 @@ func (e *Exchanger) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work fu
 }
 
 // AskSource implements peek.Seeds.
-func (e *Exchanger) AskSource(ctx context.Context, m peek.Meanwhile, source resolve.Source) (found []string, err error) {
+func (j *Joiner) AskSource(ctx context.Context, m peek.Meanwhile, source resolve.Source) (found []string, err error) {
 	ctx = resolve.WithLookupLimit(ctx)
 	rest := resolve.CallProgram(ctx, source)
-	e.JoinMeanwhile(ctx, m, func(ctx context.Context) { found, err = rest(ctx) })
+	j.JoinMeanwhile(ctx, m, func(ctx context.Context) { found, err = rest(ctx) })
 	return found, err
 }
 
-func (e *Exchanger) hasMemberAt(at netip.AddrPort) bool {
+func (j *Joiner) hasMemberAt(at netip.AddrPort) bool {
 	isThere := func(n *swim.Node) bool { return driver.NodeEndpoint(n).Addr == at }
-	return isThere(e.inbox.Self()) || slices.ContainsFunc(e.driver.Running(), isThere)
+	return isThere(j.inbox.Self()) || slices.ContainsFunc(j.driver.Running(), isThere)
 }
 
 // seedChecks finds out which seeds answer. Its look-ups and checks end with ctx.
 type seedChecks struct {
-	e        *Exchanger
+	joiner   *Joiner
 	ctx      context.Context
 	cancel   context.CancelFunc
 	limit    int // of the addresses to check
@@ -88,10 +88,10 @@ type seedChecks struct {
 	next time.Time // the earliest start of the next check
 }
 
-func (e *Exchanger) newChecks(ctx context.Context, limit int) *seedChecks {
-	ctx, cancel := e.life.Bind(ctx)
+func (j *Joiner) newChecks(ctx context.Context, limit int) *seedChecks {
+	ctx, cancel := j.life.Bind(ctx)
 	return &seedChecks{
-		e:        e,
+		joiner:   j,
 		ctx:      ctx,
 		cancel:   cancel,
 		limit:    limit,
@@ -134,7 +134,7 @@ func (c *seedChecks) lookUp(arg string) {
 	if c.ctx.Err() != nil {
 		return
 	}
-	found, _ := c.e.resolve(c.ctx, arg) // the Join that follows the work reports errors
+	found, _ := c.joiner.resolve(c.ctx, arg) // the Join that follows the work reports errors
 	for _, to := range found {
 		c.start(to)
 	}
@@ -142,7 +142,7 @@ func (c *seedChecks) lookUp(arg string) {
 
 // start begins to check an address that no member has, once and within the limit.
 func (c *seedChecks) start(to swim.Endpoint) {
-	if c.skip[joinArgument(to)] || c.e.hasMemberAt(to.Addr) {
+	if c.skip[joinArgument(to)] || c.joiner.hasMemberAt(to.Addr) {
 		return
 	}
 	c.mu.Lock()
@@ -157,17 +157,31 @@ func (c *seedChecks) start(to swim.Endpoint) {
 }
 
 func (c *seedChecks) check(to swim.Endpoint, pause time.Duration) {
-	for wait.Sleep(c.ctx, pause) && !c.e.hasMemberAt(to.Addr) {
-		if _, err := c.e.readTable(c.ctx, to); err == nil {
+	for wait.Sleep(c.ctx, pause) && !c.joiner.hasMemberAt(to.Addr) {
+		if _, err := c.joiner.pushPull.ReadTable(c.ctx, to); err == nil {
 			select {
 			case c.answered <- to:
 			case <-c.ctx.Done():
 			}
 			return
 		}
-		if !c.e.inbox.Alone() {
+		if !c.joiner.inbox.Alone() {
 			return
 		}
 		pause = recheckPause
 	}
+}
+
+// Answers implements peek.Seeds.
+func (j *Joiner) Answers(ctx context.Context, address string) bool {
+	found, err := j.resolve(ctx, address)
+	if err != nil || len(found) == 0 {
+		return false
+	}
+	to := found[0]
+	remote, err := j.pushPull.ReadTable(ctx, to)
+	if err != nil && ctx.Err() == nil {
+		j.report.Seeds.Tried(to.Addr, &Failure{Address: to.String(), Err: err})
+	}
+	return err == nil && !remote.Sighting(to).HasLeft()
 }

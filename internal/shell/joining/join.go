@@ -1,0 +1,281 @@
+package joining
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// joinParallel is how many addresses Join contacts at a time. With fewer, a list of seeds that are
+// mostly down would take minutes. With many more, a node would send a large state hundreds of
+// times at once.
+const joinParallel = 8
+
+// stallTime is how long Join waits for any result before it checks the addresses in its queue.
+const stallTime = 500 * time.Millisecond
+
+// Failure is memberlist.JoinFailure.
+type Failure struct {
+	Address    string
+	Unresolved bool
+	Err        error
+}
+
+// Error names the address and the cause.
+func (f *Failure) Error() string {
+	if f.Unresolved {
+		return "failed to resolve " + f.Address + ": " + f.Err.Error()
+	}
+	return "failed to join " + f.Address + ": " + f.Err.Error()
+}
+
+// Unwrap returns Err.
+func (f *Failure) Unwrap() error { return f.Err }
+
+// Join joins the addresses, as Memberlist.Join describes. The failures are in the order of the arguments.
+func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failures []Failure) {
+	within := j.inbox.CurrentCallback()
+	ctx, cancel := j.life.Bind(ctx)
+	defer cancel()
+	release := j.inbox.HoldUserData()
+	defer release()
+	c := &call{
+		joiner:  j,
+		ctx:     ctx,
+		results: make(chan joinResult, joinParallel+1+resolve.Parallel),
+	}
+	for i, arg := range existing {
+		c.add(joinTask{position: []int{i}, arg: arg})
+	}
+	outcomes := make([]seedOutcome, len(existing))
+	for r := range c.all {
+		err, outcome := r.err, &outcomes[r.task.position[0]]
+		if err == nil && r.task.resolved {
+			resident := r.remote.ResidentAt(r.task.to)
+			err = j.pushPull.JudgeAndMerge(r.remote)
+			if err == nil {
+				within = j.inbox.TellJoined(ctx, within, r.remote.UserState())
+				joined++
+				j.report.Seeds.Tried(r.task.to.Addr, nil)
+				outcome.residents = append(outcome.residents, resident)
+				// Programs expect that Join counts this node's own address. But that address has brought no member.
+				if r.task.to.Addr != driver.NodeEndpoint(j.inbox.Self()).Addr {
+					outcome.answered = true
+					release()
+				}
+			}
+		}
+		if err != nil {
+			c.fail(r.task, err)
+			if errors.Is(err, reason.ErrMergeRejected) {
+				outcome.refused = true
+			} else {
+				outcome.failed = true
+			}
+			down := r.task.resolved && sockets.FoundNobody(err)
+			if down && c.lookups.running > 0 { // the retries do not wait for other names
+				j.rememberSeeds([]string{r.task.arg}, []seedOutcome{*outcome})
+			}
+		}
+		c.addAddresses(r.task, r.found)
+	}
+	j.rememberSeeds(existing, outcomes)
+	failures = c.sortedFailures()
+	if len(existing) > 0 { // the first node of a cluster has no address to join
+		errs := make([]error, len(failures))
+		for i := range failures {
+			errs[i] = &failures[i]
+		}
+		j.NoteJoin(errs)
+	}
+	return joined, failures
+}
+
+// JoinIf joins through an address if ours returns true for the members there, as Memberlist.JoinIf describes.
+func (j *Joiner) JoinIf(ctx context.Context, to swim.Endpoint, ours func(members []*swim.Node) bool) error {
+	within := j.inbox.CurrentCallback()
+	ctx, cancel := j.life.Bind(ctx)
+	defer cancel()
+	remote, err := j.pushPull.ReadTable(ctx, to)
+	if err != nil {
+		return err
+	}
+	if !ours(j.pushPull.AsNodes(remote)) {
+		return reason.ErrMergeRejected
+	}
+	remote, err = j.pushPull.Exchange(ctx, to, true)
+	if err != nil {
+		return err
+	}
+	if err := j.pushPull.JudgeAndMerge(remote); err != nil {
+		return err
+	}
+	j.inbox.TellJoined(ctx, within, remote.UserState())
+	return nil
+}
+
+// call is one call of Join. It belongs to the goroutine of the caller, which merges the tables.
+// Other goroutines resolve names and exchange states.
+type call struct {
+	joiner   *Joiner
+	ctx      context.Context
+	lookups  joinQueue
+	contacts joinQueue
+	results  chan joinResult // has room for the results of all running tasks
+	failures []joinFailure
+}
+
+// joinQueue has the tasks of one kind.
+type joinQueue struct {
+	todo    []joinTask
+	running int
+}
+
+// joinTask is an argument to resolve or an address to contact.
+type joinTask struct {
+	position []int // position of the argument, and of the address among its addresses
+	arg      string
+	resolved bool
+	to       swim.Endpoint
+}
+
+// joinResult is how a task ended.
+type joinResult struct {
+	task   joinTask
+	found  []swim.Endpoint  // of an argument
+	remote *pushpull.Remote // of an address
+	err    error
+}
+
+// joinFailure is a failure with the position of its task.
+type joinFailure struct {
+	order []int
+	Failure
+}
+
+// add queues an argument. An IP address does not wait for the look-ups of host names.
+func (c *call) add(task joinTask) {
+	if resolve.IsName(task.arg) || c.ctx.Err() != nil {
+		c.lookups.todo = append(c.lookups.todo, task)
+		return
+	}
+	found, _ := c.joiner.resolve(c.ctx, task.arg) // cannot fail for an IP address
+	c.addAddresses(task, found)
+}
+
+func (c *call) addAddresses(of joinTask, found []swim.Endpoint) {
+	for i, to := range found {
+		task := joinTask{position: []int{of.position[0], i}, arg: of.arg, resolved: true, to: to}
+		c.contacts.todo = append(c.contacts.todo, task)
+	}
+}
+
+// all runs the tasks, and yields their results.
+func (c *call) all(yield func(joinResult) bool) {
+	for {
+		c.start(&c.lookups, resolve.Parallel)
+		c.start(&c.contacts, joinParallel)
+		if c.lookups.running+c.contacts.running == 0 {
+			return
+		}
+		r := c.next()
+		if r.task.resolved {
+			c.contacts.running--
+		} else {
+			c.lookups.running--
+		}
+		if !yield(r) {
+			return
+		}
+	}
+}
+
+// next waits for a result. Silent or frozen seeds may hold all places, so the first address in the
+// queue that answers a check gets one extra place.
+func (c *call) next() joinResult {
+	queue := c.contacts.todo
+	if len(queue) == 0 || c.contacts.running > joinParallel {
+		return <-c.results
+	}
+	select {
+	case r := <-c.results:
+		return r
+	case <-time.After(stallTime):
+	}
+	checks := c.joiner.newChecks(c.ctx, maxChecks)
+	defer checks.stop()
+	for _, task := range queue {
+		checks.start(task.to)
+	}
+	select {
+	case r := <-c.results:
+		return r
+	case to := <-checks.answered:
+		checks.stop()
+		i := slices.IndexFunc(queue, func(task joinTask) bool { return task.to == to })
+		c.contacts.todo = slices.Concat(queue[i:i+1], queue[:i], queue[i+1:])
+		c.start(&c.contacts, joinParallel+1)
+		return <-c.results
+	}
+}
+
+// start begins tasks of q until limit of them run.
+func (c *call) start(q *joinQueue, limit int) {
+	for len(q.todo) > 0 && q.running < limit {
+		task := q.todo[0]
+		q.todo = q.todo[1:]
+		switch {
+		case c.ctx.Err() != nil:
+			c.fail(task, context.Cause(c.ctx))
+		case !c.joiner.life.Loop(func() { c.run(task) }):
+			c.fail(task, reason.ErrShutdown)
+		default:
+			q.running++
+		}
+	}
+}
+
+// run performs one task. Join starts it and waits for its result. It ends with ctx at the latest;
+// Shutdown ends ctx, and waits for run as a loop.
+func (c *call) run(task joinTask) {
+	r := joinResult{task: task}
+	if task.resolved {
+		r.remote, r.err = c.joiner.pushPull.Exchange(c.ctx, task.to, true)
+	} else {
+		r.found, r.err = c.joiner.resolve(c.ctx, task.arg)
+	}
+	c.results <- r
+}
+
+// fail records why a task has failed.
+func (c *call) fail(task joinTask, err error) {
+	err = withAdvice(task.arg, task.resolved, err)
+	f := joinFailure{task.position, Failure{Address: task.arg, Unresolved: true, Err: err}}
+	if task.resolved {
+		f.Address, f.Unresolved = task.to.String(), false
+		c.joiner.report.Log.Write(logs.JoinFailed, f.Address, err)
+	} else {
+		c.joiner.report.Log.Write(logs.ResolveFailed, f.Address, err)
+	}
+	c.joiner.report.Seeds.Tried(task.to.Addr, &f.Failure)
+	c.failures = append(c.failures, f)
+}
+
+// sortedFailures lists the failures in the order of the arguments.
+func (c *call) sortedFailures() []Failure {
+	slices.SortFunc(c.failures, func(a, b joinFailure) int { return slices.Compare(a.order, b.order) })
+	all := make([]Failure, len(c.failures))
+	for i, f := range c.failures {
+		all[i] = f.Failure
+	}
+	return all
+}

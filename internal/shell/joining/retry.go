@@ -1,0 +1,200 @@
+package joining
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/pushpull"
+	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
+)
+
+// A node tries the addresses of Join again. Package heal decides when; this file opens the streams.
+
+// Retry performs a swim.DialSeed, as pushpull.Exchanger.Dial performs the other push/pulls.
+func (j *Joiner) Retry(d swim.Dial) (notifyUser func()) {
+	notifyUser, ok := j.dialSeed(d)
+	j.driver.Step(func(s *core.Core, now time.Time) { s.Dialed(now, d.ID, ok) })
+	return notifyUser
+}
+
+// dialSeed tries to join one address that Join was given. ok says that it has joined a node there, or that
+// the address stands for members only.
+func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
+	found, err := j.resolve(j.life.Context(), d.To.Host)
+	if err != nil {
+		j.notFound(d, nil, err)
+		return nil, false
+	}
+	others, members := j.withoutMembers(d.To, found)
+	clusterOfOne := !members && len(others) == 0 && driver.Get(j.driver, (*core.Core).IsOnlySeed)
+	if members || clusterOfOne {
+		j.NoteJoin(nil)
+	}
+	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	others = others[:min(len(others), seedTries)]
+	refusals := 0
+	for to := range j.worthJoining(d, others) {
+		remote, err := j.pushPull.Exchange(j.life.Context(), to, true)
+		if err == nil {
+			resident := remote.ResidentAt(to)
+			err = j.pushPull.JudgeAndMerge(remote)
+			if err == nil {
+				j.driver.Step(func(s *core.Core, _ time.Time) { resident.Tell(s, d.To.Host) })
+				j.NoteJoin(nil)
+				return j.inbox.UserState(remote.UserState(), true), true
+			}
+		}
+		j.notFound(d, to, err)
+		if errors.Is(err, reason.ErrMergeRejected) {
+			refusals++
+		}
+	}
+	if refusals > 0 && refusals == len(others) && !members {
+		j.driver.Step(func(s *core.Core, _ time.Time) { s.Search().SeedRefused(d.To.Host) })
+	}
+	return nil, members && len(others) == 0
+}
+
+// seedTries is how many addresses of one host name are tried in one attempt.
+const seedTries = 8
+
+// withoutMembers returns the addresses of a seed that no member has, and tells the protocol of the rest.
+// members says that one of the rest is that of another member than this node. The member seed.Name
+// does not count, because it has forgotten this node.
+func (j *Joiner) withoutMembers(seed swim.Endpoint, found []swim.Endpoint) (others []swim.Endpoint, members bool) {
+	names := map[netip.AddrPort]string{}
+	for _, n := range j.driver.Running() {
+		names[driver.NodeEndpoint(n).Addr] = n.Name
+	}
+	names[driver.NodeEndpoint(j.inbox.Self()).Addr] = j.driver.Name()
+	j.driver.Step(func(s *core.Core, _ time.Time) {
+		for _, to := range found {
+			if name, ok := names[to.Addr]; ok && name != seed.Name {
+				s.Search().SeedIsMember(seed.Host, to.Addr, name)
+				members = members || name != j.driver.Name()
+			} else {
+				others = append(others, to)
+			}
+		}
+	})
+	return others, members
+}
+
+// worthJoining yields the addresses that answer, and that core.Core.Recognize accepts. It asks all of them
+// at once, because each silent one takes TCPTimeout. Its goroutines end with the loop, which waits for them.
+func (j *Joiner) worthJoining(d swim.Dial, all []swim.Endpoint) iter.Seq[swim.Endpoint] {
+	if len(all) == 1 && !d.Peek && j.inbox.Alone() { // no other member tries the same seed
+		return slices.Values(all)
+	}
+	type answer struct {
+		at    swim.Endpoint
+		table *pushpull.Remote
+		err   error
+	}
+	return func(yield func(swim.Endpoint) bool) {
+		var asks sync.WaitGroup
+		defer asks.Wait()
+		ctx, cancel := context.WithCancel(j.life.Context())
+		defer cancel()
+		answers := make(chan answer, len(all))
+		for _, at := range all {
+			asks.Go(func() {
+				table, err := j.pushPull.ReadTable(ctx, at)
+				answers <- answer{at, table, err}
+			})
+		}
+		for range all {
+			a := <-answers
+			if a.err != nil {
+				j.notFound(d, a.at, a.err)
+				continue
+			}
+			var putOff bool
+			j.driver.Step(func(s *core.Core, now time.Time) { putOff = s.PutOffSeed(now, d.ID) })
+			if putOff {
+				return
+			}
+			if j.pushPull.IsOurs(d, a.at, a.table) && !yield(a.at) {
+				return
+			}
+		}
+	}
+}
+
+// notFound records why an attempt has failed. at is the address, or nil if there is none.
+func (j *Joiner) notFound(d swim.Dial, at any, err error) {
+	err = withAdvice(d.To.Host, at != nil, err)
+	closed := sockets.PortClosed(err)
+	j.driver.Step(func(s *core.Core, _ time.Time) { s.Search().SeedFailed(d.To.Host, closed) })
+	switch {
+	case j.life.Closing():
+	case d.Peek && !j.inbox.Alone(): // a node that has members does not need an old seed
+		j.report.Log.Write(logs.JoinFailed, at, err)
+	default:
+		j.NoteJoin([]error{&Failure{Address: d.To.Host, Unresolved: at == nil, Err: err}})
+		if j.report.HasJoined() && (at == nil || isDown(err)) { // seeds restart; Status tells if none is left
+			j.report.Log.Write(logs.JoinFailed, at, err)
+			return
+		}
+		text, advice := j.report.Explain(err)
+		if known, ok := backport.AsType[*reason.Error](err); ok { // of tlstransport or quictransport
+			advice = known.Reason.Advice()
+		}
+		if at == nil {
+			advice = "Check the name and DNS."
+		} else if errors.Is(err, reason.ErrOtherProtocol) {
+			advice = "Join the gossip port of a member that has the same transport."
+		} else if errors.Is(err, reason.ErrMergeRejected) {
+			advice = "A MergeDelegate has decided that. Call Join again when it would accept."
+		}
+		j.report.Log.Write(logs.NotJoined, d.To.Host, text, advice, at)
+	}
+}
+
+// isDown reports whether the error comes from the network, and not from a node with other settings.
+func isDown(err error) bool {
+	return errors.As(err, new(net.Error)) && !errors.As(err, new(*reason.Error)) && !errors.Is(err, reason.ErrLabelMismatch)
+}
+
+// seedOutcome is what Join has found at the addresses of one argument.
+type seedOutcome struct {
+	residents []pushpull.Resident
+	answered  bool // another node has answered
+	refused   bool // a MergeDelegate has refused a join
+	failed    bool // a join has failed for another reason
+}
+
+// rememberSeeds keeps the arguments of a Join for later attempts.
+func (j *Joiner) rememberSeeds(args []string, outcomes []seedOutcome) {
+	var seeds []swim.Seed
+	for i, arg := range args {
+		if addr, err := resolve.IPAddress(arg, j.settings.Port()); err == nil {
+			seeds = append(seeds, swim.Seed{Arg: arg, Addr: addr, Answered: outcomes[i].answered})
+		}
+	}
+	j.driver.Step(func(s *core.Core, now time.Time) {
+		s.RememberSeeds(now, seeds)
+		for i, o := range outcomes {
+			for _, r := range o.residents {
+				r.Tell(s, args[i])
+			}
+			if o.refused && !o.answered && !o.failed {
+				s.Search().SeedRefused(args[i])
+			}
+		}
+	})
+}

@@ -1,0 +1,35 @@
+package joining_test
+
+import (
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/joining"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
+)
+
+func TestMemberWarnsOnlyOfASeedThatRefusesIt(t *testing.T) {
+	for _, tt := range []struct {
+		at       any
+		err      error
+		warnings int
+	}{{nil, io.EOF, 0}, {"10.0.0.9", &net.OpError{Err: io.EOF}, 0}, {"10.0.0.9", reason.ErrMergeRejected, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := nodetest.TapConfig("a")
+			lines := nodetest.RecordLog(c)
+			m := nodetest.Start(t, c)
+			nodetest.Befriend(m)
+			nodetest.PartOf[joining.Joiner](m).SeedFailed(tt.at, tt.err)
+			if strings.Count(lines.Text(), "[WARN]") != tt.warnings || !strings.Contains(lines.Text(), "join") {
+				t.Errorf("%+v:\n%s", tt, lines.Text())
+			}
+		})
+	}
+}
+
+func TestMain(m *testing.M) { testkit.RunWithoutLeaks(m) }
