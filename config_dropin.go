@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/testprocess"
 )
 
 // RegisterDropIn tells package memberlisttest that the program contains a drop-in module, so that
 // test clusters get its defaults. Those modules call it when they are initialized; programs need not.
-func RegisterDropIn() { peek.DropInLinked.Store(true) }
+func RegisterDropIn() { testprocess.DropInLinked.Store(true) }
 
 // UseDropInDefaults gives c the defaults of the modules in dropin, which call it for every Config: it calls
 // HideRestarts, and sets HideSuspicions. A second call does nothing, so the program can change these settings

@@ -13,7 +13,6 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/channel"
 	"github.com/swimguard/memberlist/internal/shell/driver"
@@ -29,6 +28,7 @@ import (
 	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/testprocess"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -72,7 +72,7 @@ func Create(conf *Config) (*Memberlist, error) {
 		err = errors.Join(err, transport.Shutdown())
 	}
 	if err == nil {
-		peek.RunsOn(transport, m)
+		testprocess.RunsOn(transport, m)
 	}
 	return m, err
 }

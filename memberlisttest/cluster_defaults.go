@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/testprocess"
 )
 
 const module = "github.com/swimguard/memberlist"
@@ -30,7 +30,7 @@ var packageDir, _ = os.Getwd()
 // usesDropIn reports whether the package under test gets its Config from a drop-in module. A
 // program that has changed its own imports can contain one too, for the sake of a dependency.
 var usesDropIn = sync.OnceValue(func() bool {
-	return peek.DropInLinked.Load() && !hasChangedImports(packageDir)
+	return testprocess.DropInLinked.Load() && !hasChangedImports(packageDir)
 })
 
 // hasChangedImports reports whether the package in dir imports this library only by its own paths.
@@ -56,7 +56,7 @@ func (c *Cluster[M]) logDefaults() {
 	switch {
 	case usesDropIn():
 		c.t.Logf("memberlisttest: the members have the defaults of the drop-in modules")
-	case peek.DropInLinked.Load():
+	case testprocess.DropInLinked.Load():
 		c.t.Logf("memberlisttest: the members have the defaults of %s, which this package imports; "+
 			"for those of the drop-in modules, import HashiCorp's path", module)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/testprocess"
 )
 
 const (
@@ -78,7 +78,7 @@ func (c *Cluster[M]) awaitStart(p *process[M]) {
 		p.err = fmt.Errorf("the Memberlist of %s is nil", p.name)
 		c.t.Fatalf("memberlisttest: %v", p.err)
 	}
-	peek.RunsOn(p.transport, p.list) // Create has not done that if the service wraps the transport
+	testprocess.RunsOn(p.transport, p.list) // Create has not done that if the service wraps the transport
 	if self := p.list.LocalNode(); self.Name != p.name || self.Address() != p.transport.Addr() {
 		c.t.Fatalf("memberlisttest: %s at %s has started as %s at %s; keep the Name and the Transport of the given Config, "+
 			"and with package serf, set NodeName to that Name", p.name, p.transport.Addr(), self.Name, self.Address())

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/testprocess"
 )
 
 const (
@@ -93,7 +94,7 @@ func (c *Cluster[M]) shutDown(p *process[M]) {
 // exit does what the end of a process does to its member.
 func (c *Cluster[M]) exit(p *process[M]) {
 	p.transport.Shutdown()
-	peek.ShutDown(&p.transport.nodes)
+	testprocess.ShutDown(&p.transport.nodes)
 	c.Network.Resume(p.name)
 }
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/testprocess"
 )
 
 // Transport connects a node to a [Network]. It implements memberlist.NodeAwareTransport,
@@ -34,7 +34,7 @@ type Transport struct {
 	closed bool
 }
 
-type nodes = peek.Process
+type nodes = testprocess.Process
 
 var _ memberlist.NodeAwareTransport = (*Transport)(nil)
 

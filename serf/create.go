@@ -14,6 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/testprocess"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/pool"
 )
@@ -68,7 +69,7 @@ func Create(conf *Config) (*Serf, error) {
 		go s.snapshotLoop()
 		s.step(func(c *core.Core, now time.Time) { c.Rejoin(now, previous.Alive, previous.Failed) })
 	}
-	peek.RunsOn(conf.MemberlistConfig.Transport, s)
+	testprocess.RunsOn(conf.MemberlistConfig.Transport, s)
 	return s, nil
 }
 

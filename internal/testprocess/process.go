@@ -1,4 +1,5 @@
-package peek
+// Package testprocess tells package memberlisttest what runs in the process of a member.
+package testprocess
 
 import (
 	"slices"
