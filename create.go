@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/seal"
@@ -199,6 +200,7 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 		VersionError: func(why *swim.Mismatch) error { return (*VersionError)(why) },
 	}, p, m.streams, m.identity, d, b, r, l)
 	m.joiner = joining.New(joining.Settings{Port: c.bindPort, DNSConfig: c.dnsConfigPath, Transport: m.transport}, m.pushPull, d, b, r, l)
+	m.layerHandle = layer.NewHandle(r, d, m.pushPull, m.joiner, l)
 
 	m.own.watches = map[swim.Watch]*Watch{}
 	d.Connect(m.outputs())

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -171,7 +171,7 @@ const flaggedIncarnation = 3
 // work, zero stands for everything that is switched off, nothing is negative and nothing
 // overflows.
 func (c *Config) coreParams() swim.Params {
-	_, isSerf := c.Delegate.(peek.Tagged)
+	_, isSerf := c.Delegate.(layer.Tagged)
 	p := swim.Params{
 		Name:            c.Name,
 		ProtocolVersion: c.ProtocolVersion,

@@ -7,7 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/channel"
 	"github.com/swimguard/memberlist/internal/shell/driver"
@@ -29,6 +31,8 @@ import (
 // value must not be used. All methods may be called from any goroutine at any time. The
 // comment of [Delegate] says which of them a callback may call.
 type Memberlist struct {
+	layerHandle
+
 	config    *Config // the caller's, read at each use
 	name      string  // Config.Name at Create
 	transport Transport
@@ -51,6 +55,11 @@ type Memberlist struct {
 	own          ownState
 	policyChange sync.Mutex // held by SetSealPolicy, which takes the driver's lock under it
 }
+
+// layerHandle lets layer.Of take a Memberlist. The alias keeps the embedded field private.
+type layerHandle = layer.Handle
+
+func init() { meter.Of = func(m any) *meter.Meter { return m.(*Memberlist).report.Meter } }
 
 // ownState is what Leave, SetMeta, UpdateNode and Watch remember. The driver's lock guards it.
 type ownState struct {

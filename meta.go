@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/inbox"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -107,7 +107,7 @@ var (
 // nodeMeta returns the metadata of this node. set is that of Config.Meta or SetMeta, or nil if the Delegate is to supply it.
 func (p *program) nodeMeta(set []byte) ([]byte, error) {
 	d := p.config.Delegate
-	if _, hasTags := d.(peek.Tagged); hasTags && set != nil {
+	if _, hasTags := d.(layer.Tagged); hasTags && set != nil {
 		return nil, errMetaAndTags
 	}
 	var given []byte

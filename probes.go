@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
@@ -76,11 +75,6 @@ func (m *Memberlist) Probes(cursor uint64) (log []Probe, next uint64) {
 		log = append(log, p)
 	}
 	return log, next
-}
-
-func init() {
-	meter.Of = func(m any) *meter.Meter { return m.(*Memberlist).report.Meter }
-	probelog.Follow = func(ctx context.Context, m any, to chan<- probelog.Ended) { m.(*Memberlist).driver.Follow(ctx, to) }
 }
 
 // PeerProbes reads a part of a member's probe log with one ping. want is a request from package linkmap, which

@@ -2,7 +2,6 @@ package memberlist
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"runtime"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/driver"
@@ -45,14 +43,6 @@ func (s Status) Problems() (all []Problem) {
 		all = append(all, Problem{code, text, problem.Remedy(code)})
 	}
 	return all
-}
-
-func init() {
-	problem.Of = func(m any) *problem.List { return m.(*Memberlist).report.Log.Problems() }
-	logs.Of = func(m any) *logs.Logger { return m.(*Memberlist).report.Log }
-	peek.SeedsOf = func(m any) peek.Seeds { return m.(*Memberlist).joiner }
-	peek.GroupContext = func(m any) (context.Context, context.CancelFunc) { return m.(*Memberlist).life.GroupContext() }
-	peek.ShareState = func(m any) { m.(*Memberlist).pushPull.ShareState() }
 }
 
 // examiner has the parts of a node that know of its problems.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/backport"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/driver"
@@ -145,17 +145,18 @@ func (p *program) NotifyMsg(msg []byte) {
 	}
 }
 
-// TakeMessage offers a user message to the Delegate, if that is a peek.PacketLayer.
-func (p *program) TakeMessage(msg []byte) (held peek.Held, taken bool) {
-	if d, ok := p.config.Delegate.(peek.PacketLayer); ok {
-		return d.TakeMessage(msg)
+// TakeMessage offers a user message to the Delegate, if that is a layer.PacketLayer.
+func (p *program) TakeMessage(msg []byte) (held int, taken bool) {
+	if d, ok := p.config.Delegate.(layer.PacketLayer); ok {
+		calls, taken := d.TakeMessage(msg)
+		return int(calls), taken
 	}
 	return 0, false
 }
 
 // Release runs inside a life.Call, like NotifyMsg.
 func (p *program) Release() (more bool) {
-	d, ok := p.config.Delegate.(peek.PacketLayer)
+	d, ok := p.config.Delegate.(layer.PacketLayer)
 	return ok && d.Release()
 }
 
@@ -163,8 +164,8 @@ func (p *program) Release() (more bool) {
 func (p *program) EndSilence(gap time.Duration) {
 	const silentProbes = 3
 	interval := p.config.ProbeInterval
-	if d, ok := p.config.Delegate.(peek.SilenceListener); ok && interval > 0 && gap > silentProbes*interval {
-		d.EndSilence(peek.Silence(gap))
+	if d, ok := p.config.Delegate.(layer.SilenceListener); ok && interval > 0 && gap > silentProbes*interval {
+		d.EndSilence(layer.Silence(gap))
 	}
 }
 

@@ -6,12 +6,10 @@ import (
 	"net"
 	"unsafe"
 
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/inbox"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
-	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // internal/swim/core/state.go and the files beside it decide which state a member is in.
@@ -108,21 +106,6 @@ var (
 // A hidden member changes without an event. To notice that cheaply, call ViewHash first, and keep the list while the hash
 // stays the same. Only the State of its nodes can then be out of date.
 func (m *Memberlist) RunningMembers() []*Node { return asNodes(m.driver.Running()) }
-
-func init() {
-	peek.LostMembers = func(list any) (nodes any, clusterIDs []byte) {
-		list.(*Memberlist).driver.Read(func(c *core.Core) {
-			nodes = asNodes(c.LostMembers())
-			clusterIDs = c.ClusterIDs()
-		})
-		return nodes, clusterIDs
-	}
-	peek.Records = func(ctx context.Context, list any) any {
-		records := wait.NewLatest[*Node]()
-		list.(*Memberlist).driver.FollowRecords(ctx, func(n *swim.Node) { records.Put(n.Name, (*Node)(n)) })
-		return records
-	}
-}
 
 // ViewHash returns a hash of the members that are alive or suspect for this node. Nodes with the same hash
 // have the same members, with the same addresses, metadata and incarnations. So a cluster in which all

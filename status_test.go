@@ -19,7 +19,7 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/problem"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/test/script"
@@ -599,7 +599,7 @@ func TestWeakProtectionIsLoggedAtTheStartAndEndsWithAKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		if got := lines.Text(); len(m.Status().Problems()) > 0 || len(problem.Of(m).Expiries()) > 0 || strings.Count(got, "weak-protection") != 2 {
+		if got := lines.Text(); len(m.Status().Problems()) > 0 || len(layer.Of(m).Problems.Expiries()) > 0 || strings.Count(got, "weak-protection") != 2 {
 			t.Errorf("%v\n%s", m.Status(), got)
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/layer"
 )
 
 // ErrQueueFull says that messages are sent faster than the cluster can carry them. Try again later.
@@ -104,12 +104,12 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 	b.list, b.core.own.name, b.core.room = list, name, roomFor(conf)
 	b.mu.Unlock()
 	_, events := list.Subscribe(context.Background())
-	meter.Of(list).HasBus.Store(true)
+	layer.Of(list).Meter.HasBus.Store(true)
 	// These goroutines end after Shutdown.
 	go b.memberLoop(events)
 	go b.sendLoop()
 	go b.missLoop()
-	go b.reportLoop(meter.Of(list))
+	go b.reportLoop(layer.Of(list).Meter)
 	return b, nil
 }
 

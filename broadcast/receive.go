@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/logs"
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
@@ -46,8 +46,8 @@ func wrap(given memberlist.Delegate, b *Bus) memberlist.Delegate {
 	return delegate{given, b}
 }
 
-// TakeMessage implements peek.PacketLayer.
-func (d delegate) TakeMessage(msg []byte) (held peek.Held, taken bool) {
+// TakeMessage implements layer.PacketLayer.
+func (d delegate) TakeMessage(msg []byte) (held layer.Held, taken bool) {
 	records, ours := bytes.CutPrefix(msg, []byte(magic))
 	if !ours || len(records) > 2*maxPacket { // no member sends that much in a packet, and pings would wait for it
 		return 0, false
@@ -55,7 +55,7 @@ func (d delegate) TakeMessage(msg []byte) (held peek.Held, taken bool) {
 	return d.bus.enqueue(d.bus.handle(records), (*backlog).hold), true
 }
 
-// Release implements peek.PacketLayer. A repair over TCP can make many messages due during the
+// Release implements layer.PacketLayer. A repair over TCP can make many messages due during the
 // call. These need further turns, or direct messages would wait for all of them.
 func (d delegate) Release() (more bool) {
 	b := d.bus
@@ -95,7 +95,7 @@ func (b *Bus) deliver(messages []*record) {
 }
 
 // enqueue adds messages to the backlog, and returns how many have found room.
-func (b *Bus) enqueue(messages []*record, add func(*backlog, *record) bool) (held peek.Held) {
+func (b *Bus) enqueue(messages []*record, add func(*backlog, *record) bool) (held layer.Held) {
 	if b.options.Receive == nil || len(messages) == 0 {
 		return 0
 	}
@@ -113,14 +113,14 @@ func (b *Bus) enqueue(messages []*record, add func(*backlog, *record) bool) (hel
 }
 
 // release makes so many of the held messages due, and calls Receive for all that are.
-func (b *Bus) release(held peek.Held) {
+func (b *Bus) release(held layer.Held) {
 	for isDue := b.makeDue(held); isDue && b.takeTurn(); isDue = b.makeDue(0) {
 		b.receiveNext()
 	}
 }
 
 // makeDue makes so many of the held messages due, and reports whether any message is.
-func (b *Bus) makeDue(held peek.Held) bool {
+func (b *Bus) makeDue(held layer.Held) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.backlog.release(int(held))
@@ -170,7 +170,7 @@ func (b *Bus) missLoop() {
 		case <-b.missed:
 		}
 		for _, name := range b.takeMissed() {
-			logs.Of(b.list).Write(logs.BroadcastMissed, name)
+			layer.Of(b.list).Log.Write(logs.BroadcastMissed, name)
 			if b.options.Missed != nil && !b.isShutDown() {
 				b.options.Missed(name)
 			}

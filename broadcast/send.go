@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 )
 
 // sendLoop runs the steps of the core. It has no timer while nothing is due.
 func (b *Bus) sendLoop() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	records := peek.FollowRecords(ctx, b.list)
+	records := layer.Of(b.list).FollowRecords(ctx)
 	var lostRead time.Time
 	for {
 		var timer <-chan time.Time
@@ -24,7 +24,7 @@ func (b *Bus) sendLoop() {
 		if !b.isUnused() {
 			hasChanged := b.hasEvent.Swap(false)
 			if hasChanged {
-				b.setMembers(peek.Members(b.list), b.list.RunningMembers())
+				b.setMembers(layer.Members(b.list), b.list.RunningMembers())
 			}
 			if hasChanged || time.Since(lostRead) >= tickPause { // Forget and HealTimeout cause no change
 				lostRead = time.Now()
@@ -57,10 +57,14 @@ func (b *Bus) setMembers(listed, running []*memberlist.Node) {
 }
 
 func (b *Bus) readLost() {
-	nodes, cluster := peek.LostMembers(b.list)
+	nodes, cluster := layer.Of(b.list).LostMembers()
+	lost := make([]*memberlist.Node, len(nodes))
+	for i, n := range nodes {
+		lost[i] = (*memberlist.Node)(n)
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.core.lost = lostMembers{nodes.([]*memberlist.Node), cluster}
+	b.core.lost = lostMembers{lost, cluster}
 }
 
 // step carries out one step, and returns when the next one is due, if ever.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/testprocess"
 )
 
@@ -39,7 +39,7 @@ func (c *Cluster[M]) Kill(name string) {
 		c.exitThenClose(p)
 	} else {
 		p.transport.Shutdown()
-		_, stopGroup := peek.GroupContext(p.list)
+		_, stopGroup := layer.Of(p.list).GroupContext()
 		stopGroup()
 		c.shutDown(p)
 	}

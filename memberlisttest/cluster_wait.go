@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 )
 
 const (
@@ -95,7 +95,7 @@ func (c *Cluster[M]) groups(names []string) []group[M] {
 
 func (g group[M]) disagrees() bool {
 	for _, p := range g {
-		listed := peek.Members(p.list)
+		listed := layer.Members(p.list)
 		isWrong := func(n *memberlist.Node) bool { return g[n.Name] == nil || g.remark(n) != "" }
 		if len(listed) != len(g) || slices.ContainsFunc(listed, isWrong) {
 			return true
@@ -124,14 +124,14 @@ func describe[M any](groups []group[M]) string {
 		fmt.Fprintf(&b, "\nwant %s to list exactly each other:", strings.Join(names, ", "))
 		for _, name := range names {
 			var listed []string
-			for _, n := range peek.Members(g[name].list) {
+			for _, n := range layer.Members(g[name].list) {
 				listed = append(listed, n.Name+g.remark(n))
 			}
 			slices.Sort(listed)
 			fmt.Fprintf(&b, "\n  %s lists %s", name, strings.Join(listed, ", "))
 		}
 		for _, name := range names {
-			if err := peek.SeedsOf(g[name].list).JoinError(); err != nil {
+			if err := layer.Of(g[name].list).Joiner.JoinError(); err != nil {
 				fmt.Fprintf(&b, "\n  %s cannot join: %v", name, strings.ReplaceAll(err.Error(), "\n", "\n    "))
 			}
 		}

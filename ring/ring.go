@@ -25,7 +25,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 )
 
 // Options are the settings of a Ring. The zero value works. All members should have the same.
@@ -68,7 +68,7 @@ type state struct {
 func New(list *memberlist.Memberlist, o Options) *Ring {
 	r := new(Ring)
 	r.ended, r.end = context.WithCancelCause(context.Background())
-	r.now.Store(&state{NewSnapshot(o.choose(peek.Members(list))), make(chan struct{})})
+	r.now.Store(&state{NewSnapshot(o.choose(layer.Members(list))), make(chan struct{})})
 	lists := make(chan []*memberlist.Node)
 	go r.follow(lists, o, list.Explain)
 	go func() {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
@@ -45,7 +45,7 @@ func (f *follower) startChecks(ctx context.Context, addresses []string) (answere
 	found := make([]string, len(addresses))
 	for i, address := range addresses {
 		checks.Go(func() {
-			if peek.SeedsOf(f.list).Answers(ctx, address) {
+			if layer.Of(f.list).Joiner.Answers(ctx, address) {
 				found[i] = address
 			}
 		})

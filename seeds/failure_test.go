@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
@@ -27,7 +27,7 @@ func TestOneAnswerOfTheSourceRestartsThePatience(t *testing.T) {
 func TestUnresolvedNameDelaysReadiness(t *testing.T) {
 	inWorld(t, func(w *world) {
 		ready := false
-		r := readiness{ready: func() { ready = true }, node: peek.SeedsOf(w.start(0)), began: time.Now()}
+		r := readiness{ready: func() { ready = true }, node: layer.Of(w.start(0)).Joiner, began: time.Now()}
 		for _, want := range []bool{false, true} {
 			r.update(1, map[string]bool{"seeds.invalid": false}, true, false)
 			if ready != want {

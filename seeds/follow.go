@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/peek"
-	"github.com/swimguard/memberlist/internal/problem"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
@@ -75,7 +74,7 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // Both end the context of source too. After Leave it returns ErrLeft when it next asks source.
 // Run one Follow for a node, with [All] for several sources.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
-	ctx, cancel := peek.SeedsOf(list).UntilShutdown(ctx)
+	ctx, cancel := layer.Of(list).Joiner.UntilShutdown(ctx)
 	defer cancel()
 	f := newFollower(list, source)
 	for _, option := range options {
@@ -121,7 +120,7 @@ func newFollower(list *memberlist.Memberlist, source Source) *follower {
 		join:      list.JoinContext,
 		report:    func(error) {},
 		rng:       rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		readiness: readiness{node: peek.SeedsOf(list), began: time.Now(), dnsDeadline: time.Now().Add(dnsPatience)},
+		readiness: readiness{node: layer.Of(list).Joiner, began: time.Now(), dnsDeadline: time.Now().Add(dnsPatience)},
 		known:     map[string]time.Time{},
 		checked:   map[string]time.Time{},
 	}
@@ -142,7 +141,7 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	f.failure.note(problem.Of(f.list), failure, f.list.NumMembers() <= 1)
+	f.failure.note(layer.Of(f.list).Problems, failure, f.list.NumMembers() <= 1)
 	f.readiness.noteLookups(failure)
 	f.remember(isMember)
 	f.names = len(slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !resolve.IsName(arg) }))

@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 )
 
 // Ready is a readiness probe. It returns nil if the node has joined and knows of no reason why the
@@ -46,7 +47,7 @@ import (
 //
 // Ready never waits for the network or for callbacks. Do not use it for a liveness probe.
 func Ready(list *memberlist.Memberlist) error {
-	node := peek.SeedsOf(list)
+	node := layer.Of(list).Joiner
 	state, s := node.Readiness(), list.Status()
 	state.Asked.Store(true)
 	if node.HasJoined() {
@@ -89,7 +90,7 @@ const dnsPatience = 10 * time.Minute
 type readiness struct {
 	ready  func() // of OnReady, or nil
 	joined bool
-	node   peek.Seeds
+	node   *joining.Joiner
 	began  time.Time // of the wait for aloneFor
 	warned bool
 

@@ -4,8 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -15,13 +16,13 @@ import (
 
 // meanwhile says how to join the addresses that answer during a slow step. A node with members
 // checks only new addresses, in turns as in lookUp, because each round tries the missing ones anyway.
-func (f *follower) meanwhile(ctx context.Context) peek.Meanwhile {
+func (f *follower) meanwhile(ctx context.Context) joining.Meanwhile {
 	members := f.list.NumMembers()
 	skip := make(map[string]bool, len(f.wasMember))
 	for address, wasMember := range f.wasMember {
 		skip[address] = wasMember || members > 1
 	}
-	return peek.Meanwhile{
+	return joining.Meanwhile{
 		Skip:       skip,
 		CheckDelay: swim.Stagger(f.rng, members, joiners, joinTime),
 		Join:       func(address string) { f.joinOne(ctx, address) },
@@ -41,12 +42,12 @@ func (f *follower) joinOne(ctx context.Context, address string) {
 func (f *follower) ask(ctx context.Context) (listed []string, err error) {
 	limited, cancel := context.WithTimeout(ctx, sourceTime)
 	defer cancel()
-	return peek.SeedsOf(f.list).AskSource(limited, f.meanwhile(ctx), f.source)
+	return layer.Of(f.list).Joiner.AskSource(limited, f.meanwhile(ctx), f.source)
 }
 
 // lookUpListed returns the result of LookupSeeds.
 func (f *follower) lookUpListed(ctx context.Context) (isMember map[string]bool, err error) {
-	peek.SeedsOf(f.list).JoinMeanwhile(ctx, f.meanwhile(ctx), func(ctx context.Context) {
+	layer.Of(f.list).Joiner.JoinMeanwhile(ctx, f.meanwhile(ctx), func(ctx context.Context) {
 		isMember, err = f.list.LookupSeeds(ctx, f.listed)
 	})
 	return isMember, err
@@ -59,7 +60,7 @@ func (f *follower) joinBatch(ctx context.Context, batch, rest []string) {
 		f.joinAll(ctx, batch)
 		return
 	}
-	node := peek.SeedsOf(f.list)
+	node := layer.Of(f.list).Joiner
 	attempt, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	found := make(chan string, 1)
@@ -77,7 +78,7 @@ func (f *follower) joinBatch(ctx context.Context, batch, rest []string) {
 	}
 	go func() {
 		defer close(found)
-		node.JoinMeanwhile(attempt, peek.Meanwhile{Join: interrupt}, offerRest)
+		node.JoinMeanwhile(attempt, joining.Meanwhile{Join: interrupt}, offerRest)
 	}()
 	f.joinAll(attempt, batch)
 	giveUp()

@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/peek"
-	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/testprocess"
 	"github.com/swimguard/memberlist/serf/internal/core"
@@ -57,10 +56,10 @@ func Create(conf *Config) (*Serf, error) {
 		s.stop()
 		return nil, fmt.Errorf("Failed to create memberlist: %w", err)
 	}
-	records := peek.FollowRecords(s.ctx, s.list)
+	records := layer.Of(s.list).FollowRecords(s.ctx)
 	s.step(func(*core.Core, time.Time) { s.records = records })
-	s.meter.BelongTo(meter.Of(s.list))
-	s.log.BelongTo(problem.Of(s.list))
+	s.meter.BelongTo(layer.Of(s.list).Meter)
+	s.log.BelongTo(layer.Of(s.list).Problems)
 	s.list.GossipSoon() // the delegates are ready, and need no grace period
 	s.callbacks.Enter()
 	go s.maintenanceLoop()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
@@ -211,7 +212,7 @@ func TestLeaveThatOvertakesTheEventOfAHidingCounts(t *testing.T) {
 		n.below().NotifyJoin(x)
 		left, hidden := *x, *x
 		left.State, hidden.State = memberlist.StateLeft, memberlist.StateDead
-		n.records.Put("x", &left)
+		n.records.Put("x", (*swim.Node)(&left))
 		n.below().NotifyLeave(&hidden)
 		c.equal("status", n.status("x"), StatusLeft)
 	})

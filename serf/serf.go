@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/pool"
@@ -37,7 +37,7 @@ type Serf struct {
 	// neither the program nor memberlist.
 	mu          sync.Mutex
 	core        *core.Core
-	records     *wait.Latest[*memberlist.Node] // see peek.FollowRecords; Create sets it once
+	records     *wait.Latest[*core.Node] // see layer.Node.FollowRecords; Create sets it once
 	state       SerfState
 	meta        []byte   // this node's tags
 	callersConf *Config  // programs read the present tags there
@@ -141,7 +141,7 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 		return wordedError{"Leave called after Shutdown", memberlist.ErrShutdown}
 	}
 	defer s.advance(SerfLeft)
-	peek.SeedsOf(s.list).Readiness().Leaving.Store(true)
+	layer.Of(s.list).Joiner.Readiness().Leaving.Store(true)
 	if s.snapshot != nil {
 		s.snapshot.Leave()
 	}

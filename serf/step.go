@@ -38,7 +38,7 @@ func (s *Serf) takeRecords(now time.Time) {
 		return
 	}
 	for _, n := range s.records.Take() {
-		s.core.HandleRecord(now, (*core.Node)(n))
+		s.core.HandleRecord(now, n)
 	}
 }
 

@@ -2,11 +2,12 @@ package status
 
 import (
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
 // recordLoop follows the members that are shown as failed. A hidden one still runs, and changes without an event.
-func (s *Server) recordLoop(records *wait.Latest[*memberlist.Node]) {
+func (s *Server) recordLoop(records *wait.Latest[*swim.Node]) {
 	for {
 		select {
 		case <-s.ctx.Done():
@@ -15,7 +16,7 @@ func (s *Server) recordLoop(records *wait.Latest[*memberlist.Node]) {
 		}
 		for _, n := range records.Take() {
 			if s.members.showsFailed(n.Name) {
-				s.noteHidden(n)
+				s.noteHidden((*memberlist.Node)(n))
 			}
 		}
 	}

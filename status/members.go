@@ -13,7 +13,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/linkmap"
 )
 
@@ -254,7 +254,7 @@ func (m *members) reap(now time.Time) (next time.Time) {
 // suspects returns when each suspicion began. It asks the Memberlist, because a suspicion causes no event.
 func (s *Server) suspects() map[string]time.Time {
 	since := map[string]time.Time{}
-	for _, n := range peek.Members(s.list) {
+	for _, n := range layer.Members(s.list) {
 		if n.State == memberlist.StateSuspect {
 			why, _ := s.list.Explain(n.Name)
 			since[n.Name] = why.Since

@@ -15,6 +15,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/version"
@@ -119,7 +120,7 @@ func (s *Server) writeProblems(out *exposition) {
 	for _, k := range problem.All {
 		out.line("", label("code", k.Code), current[k.Code])
 	}
-	for i, e := range problem.Of(s.list).Expiries() {
+	for i, e := range layer.Of(s.list).Problems.Expiries() {
 		if i == 0 {
 			out.family(certificateFamily, "gauge", meter.CertificateLeft.Help)
 		}

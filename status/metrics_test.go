@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/status"
@@ -21,8 +22,8 @@ func TestMetricsHaveProblemsAndCertificatesOnce(t *testing.T) {
 		list := nodetest.Start(t, c)
 		server := status.New(list, status.Options{Metrics: status.NodeMetrics(list)})
 		defer server.Close()
-		problem.Of(list).Raise("test", problem.TCPBlocked, "blocked", 0)
-		problem.Of(list).SetExpiry(problem.Expiry{What: problem.TLS, Until: time.Now().Add(2 * time.Minute)})
+		layer.Of(list).Problems.Raise("test", problem.TCPBlocked, "blocked", 0)
+		layer.Of(list).Problems.SetExpiry(problem.Expiry{What: problem.TLS, Until: time.Now().Add(2 * time.Minute)})
 		time.Sleep(time.Minute)
 		w := (&racks{t: t, server: server}).request("/metrics")
 		text := w.Header().Get("Content-Type") + "\n" + w.Body.String()

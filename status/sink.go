@@ -15,6 +15,7 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/reason"
 )
@@ -59,7 +60,7 @@ var globalMetrics = sync.OnceValue(func() *MetricSink {
 // NodeMetrics returns a sink that gets the metrics of this member from now on, with those of serf, broadcast and view
 // on top of it, and without Config.MetricLabels. Later calls return the same one. The global sink gets what it got before.
 func NodeMetrics(list *memberlist.Memberlist) *MetricSink {
-	m, sink := meter.Of(list), new(MetricSink)
+	m, sink := layer.Of(list).Meter, new(MetricSink)
 	sink.SetGauge([]string{meter.HealthScore.Name}, float32(list.GetHealthScore())) // it is reported only when it changes
 	if m.HasBus.Load() {
 		sink.SetGauge([]string{meter.BroadcastQueued.Name}, 0)

@@ -34,7 +34,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -149,7 +149,7 @@ func New(list *memberlist.Memberlist, o Options) *Server {
 	s.Handle("GET /v1/view/owners", view.needsGroup(view.serveOwners))
 	s.Handle("POST /v1/view/found", view.needsGroup(view.serveFound))
 
-	records := peek.FollowRecords(s.ctx, list)
+	records := layer.Of(list).FollowRecords(s.ctx)
 	s.loops.Go(func() { s.recordLoop(records) })
 	nodes, events := list.Subscribe(s.ctx)
 	s.catchUp(nodes)
@@ -159,7 +159,7 @@ func New(list *memberlist.Memberlist, o Options) *Server {
 		s.noteProbe(p)
 	}
 	ended := make(chan probelog.Ended, probeBacklog)
-	probelog.Follow(s.ctx, list, ended)
+	layer.Of(list).FollowProbes(s.ctx, ended)
 	s.loops.Go(func() { s.probeLoop(ended) })
 	s.loops.Go(s.collectLoop)
 	return s

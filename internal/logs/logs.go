@@ -47,9 +47,6 @@ type Logger struct {
 	problems atomic.Pointer[problem.List]
 }
 
-// Of returns the logger of a *memberlist.Memberlist. Package memberlist sets Of.
-var Of func(list any) *Logger
-
 // New returns a logger that writes to the first argument that is not nil, and to
 // standard error if all are.
 func New(structured *slog.Logger, lines *log.Logger, output io.Writer) *Logger {

@@ -12,8 +12,8 @@ type Sink interface {
 	AddSampleWithLabels(key []string, value float32, labels []metrics.Label)
 }
 
-// Of returns the meter of a *memberlist.Memberlist. Package memberlist sets Of. Module view uses Of and
-// NodeSink, and a program may have that module in another version, so both must stay.
+// Of returns the meter of a *memberlist.Memberlist. Package memberlist sets Of. It is only for
+// module view, whose released versions also use NodeSink, so both must stay. Other code uses layer.Of.
 var Of func(list any) *Meter
 
 // BelongTo lets the meter of a transport or of a layer report to the sink of this node too.

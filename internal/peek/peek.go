@@ -1,27 +1,17 @@
-// Package peek reads the member list for the library's own layers. A call of Members counts as a read by the program,
-// which may then get a NotifyUpdate when a suspect refutes. FollowMembers does not count.
+// Package peek has only what released versions of module view call. A program may use those with
+// any later library, so these functions must stay. All other code uses package layer.
 package peek
 
 import (
 	"context"
-	"iter"
+
+	"github.com/swimguard/memberlist/internal/layer"
 )
 
-// List is a Memberlist.
-type List[Node any] interface {
-	Members() []Node
-	FollowMembers(context.Context) iter.Seq2[[]Node, error]
-}
+// Members is [layer.Members].
+func Members[Member any](list layer.List[Member]) []Member { return layer.Members(list) }
 
-// Members returns the members that list.Members does. It causes no event, and shows suspects in spite of HideSuspicions.
-func Members[Node any](list List[Node]) []Node {
-	for members, err := range list.FollowMembers(context.Background()) {
-		if err == nil {
-			return members
-		}
-	}
-	return list.Members() // after Shutdown
+// GroupContext is [layer.Node.GroupContext].
+func GroupContext(list layer.Memberlist) (context.Context, context.CancelFunc) {
+	return layer.Of(list).GroupContext()
 }
-
-// Tagged is the Delegate of package serf, which owns the metadata even while it has no tags.
-type Tagged interface{ MetaHoldsTags() }

@@ -1,7 +1,6 @@
 package probelog
 
 import (
-	"context"
 	"iter"
 	"math"
 	"time"
@@ -116,10 +115,6 @@ type Ended struct {
 	Result Result
 	RTT    time.Duration
 }
-
-// Follow makes a *memberlist.Memberlist send its probes to a channel until ctx ends, whenever the channel has room.
-// Package memberlist sets Follow.
-var Follow func(ctx context.Context, list any, to chan<- Ended)
 
 // Quick is a PingDelegate of this module that never waits. The goroutine that reads packets calls it directly.
 type Quick interface{ Quick(Ended) }

@@ -36,9 +36,6 @@ type raised struct {
 	until  time.Time // zero: until Clear
 }
 
-// Of returns the list of a *memberlist.Memberlist. Package memberlist sets Of.
-var Of func(list any) *List
-
 // Raise notes a problem, in place of the last one from that source. Sources are constants, which bounds the list.
 // The problem ends with Clear, or after lasts unless that is 0.
 func (l *List) Raise(source string, k *Kind, text string, lasts time.Duration) {

@@ -76,7 +76,7 @@ type Driver struct {
 	waits  map[swim.Ticket]chan<- swim.Completion
 
 	followers       []chan<- probelog.Ended
-	recordFollowers []*recordFollower
+	recordFollowers []*wait.Latest[*swim.Node]
 }
 
 // New returns the Driver of core, which belongs to the node with that name.
@@ -122,7 +122,7 @@ func Get[T any](d *Driver, f func(s *core.Core) T) T {
 // Running returns the members that are alive or suspect, hidden or not.
 func (d *Driver) Running() []*swim.Node { return Get(d, (*core.Core).Running) }
 
-// Follow is probelog.Follow.
+// Follow sends the node's probes to a channel until ctx ends, whenever the channel has room.
 func (d *Driver) Follow(ctx context.Context, to chan<- probelog.Ended) {
 	d.Read(func(*core.Core) { d.followers = append(d.followers, to) })
 	context.AfterFunc(ctx, func() {

@@ -6,32 +6,33 @@ import (
 
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
+	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// recordFollower gets swim.Effects.Records.
-type recordFollower struct{ tell func(*swim.Node) }
-
-// FollowRecords implements peek.FollowRecords. tell runs under the driver's lock, so it must not wait.
-func (d *Driver) FollowRecords(ctx context.Context, tell func(*swim.Node)) {
-	f := &recordFollower{tell}
+// FollowRecords is how a layer learns of hidden members, which cause no event. Until ctx ends, the
+// result gets a member's record whenever that changes or the member is hidden. At first it has those
+// of all running members. A record is there before the event for the same change is delivered.
+func (d *Driver) FollowRecords(ctx context.Context) *wait.Latest[*swim.Node] {
+	f := wait.NewLatest[*swim.Node]()
 	d.Read(func(c *core.Core) {
 		for _, n := range c.Running() {
-			tell(n)
+			f.Put(n.Name, n)
 		}
 		d.recordFollowers = append(d.recordFollowers, f)
 	})
 	context.AfterFunc(ctx, func() {
 		d.Read(func(*core.Core) {
-			d.recordFollowers = slices.DeleteFunc(d.recordFollowers, func(other *recordFollower) bool { return other == f })
+			d.recordFollowers = slices.DeleteFunc(d.recordFollowers, func(other *wait.Latest[*swim.Node]) bool { return other == f })
 		})
 	})
+	return f
 }
 
 // tellRecords needs d.mu.
 func (d *Driver) tellRecords(records []*swim.Record) {
 	for _, f := range d.recordFollowers {
 		for _, r := range records {
-			f.tell(&r.Node)
+			f.Put(r.Name, &r.Node)
 		}
 	}
 }

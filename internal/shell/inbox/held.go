@@ -3,11 +3,10 @@ package inbox
 import (
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// heldCalls has the calls of the program that a peek.PacketLayer holds. While they are few, they
+// heldCalls has the calls of the program that a layer.PacketLayer holds. While they are few, they
 // keep their places among the user messages. But a layer may hold calls for minutes, so beyond
 // maxInOrder the calls take turns with batches of messages. A call never overtakes a message.
 //
@@ -15,7 +14,7 @@ import (
 // If that queue overflows anyway, or over maxHeld calls wait, a turn is as long as the batch was.
 type heldCalls struct {
 	queue wait.Queue[hold]
-	count peek.Held // of all holds
+	count int // of all holds
 
 	batchBegan time.Time // zero unless a batch that may have overtaken calls is being delivered
 	dropped    uint64    // messageQueue.dropped at batchBegan
@@ -34,14 +33,14 @@ const (
 
 // hold is the calls that one message has caused.
 type hold struct {
-	calls  peek.Held
+	calls  int
 	behind uint64 // how many user messages were queued before
 	after  uint64 // number of the event that must be delivered first
 }
 
-// Hold queues the calls that a peek.PacketLayer holds. They do not count towards
+// Hold queues the calls that a layer.PacketLayer holds. They do not count towards
 // Config.HandoffQueueDepth, because the layer bounds them. held must be positive.
-func (b *Inbox) Hold(held peek.Held) {
+func (b *Inbox) Hold(held int) {
 	b.messages.mu.Lock()
 	b.pushHold(held)
 	b.unlockAndDeliver()
@@ -58,12 +57,12 @@ func (b *Inbox) release() {
 }
 
 // pushHold needs the lock of the message queue.
-func (b *Inbox) pushHold(held peek.Held) {
+func (b *Inbox) pushHold(held int) {
 	q, after := &b.messages, b.events.progress.Last()
 	if !q.stopped {
 		q.held.queue.Push(hold{calls: held, behind: q.taken + uint64(q.queue.Len()), after: after})
 		q.held.count += held
-		q.progress.Push(int(held))
+		q.progress.Push(held)
 	}
 }
 

@@ -29,7 +29,7 @@ type Program interface {
 	// NotifyMsg is called inside a life.Call, which may be one for several messages.
 	NotifyMsg(msg []byte)
 
-	// Release is that of peek.PacketLayer, and is called like NotifyMsg.
+	// Release is that of layer.PacketLayer, and is called like NotifyMsg.
 	Release() (more bool)
 }
 

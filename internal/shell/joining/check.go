@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -32,8 +31,16 @@ const (
 	maxChecks = 64 - joinParallel
 )
 
-// JoinMeanwhile implements peek.Seeds.
-func (j *Joiner) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work func(context.Context)) {
+// Meanwhile says how a node joins seeds while it waits for slow ones.
+type Meanwhile struct {
+	Join       func(address string)
+	Skip       map[string]bool // true for the addresses that need no check
+	CheckDelay time.Duration   // added before the first check of an offer
+}
+
+// JoinMeanwhile calls work on another goroutine, and waits for it. If that takes long, it calls
+// m.Join with each address from resolve.Offer at which a node answers that is no member.
+func (j *Joiner) JoinMeanwhile(ctx context.Context, m Meanwhile, work func(context.Context)) {
 	limit := joinParallel
 	if j.inbox.Alone() {
 		limit = maxChecks
@@ -58,8 +65,9 @@ func (j *Joiner) JoinMeanwhile(ctx context.Context, m peek.Meanwhile, work func(
 	}
 }
 
-// AskSource implements peek.Seeds.
-func (j *Joiner) AskSource(ctx context.Context, m peek.Meanwhile, source resolve.Source) (found []string, err error) {
+// AskSource calls a seeds.Source once. While a look-up in the source is slow, it calls m.Join for
+// the addresses of the other parts, as JoinMeanwhile does.
+func (j *Joiner) AskSource(ctx context.Context, m Meanwhile, source resolve.Source) (found []string, err error) {
 	ctx = resolve.WithLookupLimit(ctx)
 	rest := resolve.CallProgram(ctx, source)
 	j.JoinMeanwhile(ctx, m, func(ctx context.Context) { found, err = rest(ctx) })
@@ -172,7 +180,9 @@ func (c *seedChecks) check(to swim.Endpoint, pause time.Duration) {
 	}
 }
 
-// Answers implements peek.Seeds.
+// Answers reports whether a node sends its member list from an IP address that LookupSeeds has
+// returned, and has not left. Neither node merges anything. For Status, a failure counts as
+// that of a join.
 func (j *Joiner) Answers(ctx context.Context, address string) bool {
 	found, err := j.resolve(ctx, address)
 	if err != nil || len(found) == 0 {

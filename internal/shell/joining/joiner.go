@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/inbox"
@@ -31,7 +30,7 @@ type Joiner struct {
 	report   *report.Reporter
 	life     *life.Life
 
-	readiness peek.Readiness
+	readiness Readiness
 }
 
 // New returns the Joiner of a node.
@@ -39,7 +38,8 @@ func New(settings Settings, e *pushpull.Exchanger, d *driver.Driver, b *inbox.In
 	return &Joiner{settings: settings, pushPull: e, driver: d, inbox: b, report: rep, life: l}
 }
 
-// UntilShutdown implements peek.Seeds.
+// UntilShutdown returns a context that also ends with the node, with the cause ErrShutdown.
+// Look-ups with that context know the names of a network in memory.
 func (j *Joiner) UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc) {
 	return j.life.Bind(resolve.On(ctx, j.settings.Transport))
 }
@@ -64,5 +64,5 @@ func (j *Joiner) NoteJoin(failures []error) {
 	})
 }
 
-// JoinError implements peek.Seeds.
+// JoinError returns the error behind Status.JoinError, or nil.
 func (j *Joiner) JoinError() error { return j.report.JoinError() }

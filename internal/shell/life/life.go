@@ -82,7 +82,8 @@ func (l *Life) Closing() bool { return l.closing.Load() }
 // Context returns a context that ends with ErrShutdown when Stop has been called.
 func (l *Life) Context() context.Context { return l.ctx }
 
-// GroupContext implements peek.GroupContext.
+// GroupContext returns the context in which a view.Group runs, and which has ended when Shutdown
+// returns. A test cluster cancels it to end the group before the node.
 func (l *Life) GroupContext() (context.Context, context.CancelFunc) { return l.group, l.stopGroup }
 
 // Stopped returns a channel that is closed when the transport is down. Loops end then at the latest.

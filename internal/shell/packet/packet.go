@@ -12,7 +12,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/peek"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
@@ -60,8 +59,8 @@ type Program interface {
 	HasDelegate() bool
 	HasBroadcasts() bool
 
-	// TakeMessage is that of peek.PacketLayer.
-	TakeMessage(msg []byte) (held peek.Held, taken bool)
+	// TakeMessage is that of layer.PacketLayer.
+	TakeMessage(msg []byte) (held int, taken bool)
 
 	// EndSilence precedes the first packet after a gap of more than shortestSilence.
 	EndSilence(gap time.Duration)

@@ -34,7 +34,8 @@ func newMerger(members []*swim.Node) *merger {
 	return m
 }
 
-// ShareState implements peek.ShareState.
+// ShareState exchanges user states with the members that this node had before it met another
+// cluster, once and within shareWithin. It does not wait.
 func (e *Exchanger) ShareState() {
 	if m := e.merger.Swap(nil); m != nil && time.Since(m.at) < shareWithin {
 		e.driver.Step(func(s *core.Core, now time.Time) { s.ShareState(now, m.ownPart) })

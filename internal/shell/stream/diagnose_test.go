@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
@@ -77,7 +78,7 @@ func TestWorkingStreamEndsTheProblemsOfBothEnds(t *testing.T) {
 		a, b := nodetest.Pair(t, func(int, *memberlist.Config) {})
 		synctest.Wait()
 		nodetest.PartOf[report.Reporter](a).Connections.CannotOpen("b")
-		problem.Of(a).Raise("dial", problem.Socket, "too many open files", 0)
+		layer.Of(a).Problems.Raise("dial", problem.Socket, "too many open files", 0)
 		nodetest.PartOf[report.Reporter](b).Trace(&swim.TraceEvent{Kind: swim.TraceNoStream}, time.Now(), nil)
 		err := a.SendReliable(b.LocalNode(), []byte("x"))
 		synctest.Wait()

@@ -10,6 +10,7 @@ import (
 // All other packages that the library imports are the ground, and import only the ground.
 var floors = []string{
 	".",
+	"layer",
 	"shell/joining",
 	"shell/pushpull shell/channel",
 	"shell/packet shell/stream shell/identity",

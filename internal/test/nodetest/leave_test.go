@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
@@ -62,7 +63,7 @@ func TestNoProblemsAfterLeaveOrShutdown(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m, _ := Pair(t, nil)
-			problem.Of(m).Raise("test", problem.Keys, "the file is gone", 0)
+			layer.Of(m).Problems.Raise("test", problem.Keys, "the file is gone", 0)
 			if got := m.Status().Problems(); len(got) != 1 {
 				t.Fatalf("before %s: %v", name, got)
 			}

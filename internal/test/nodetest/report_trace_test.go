@@ -11,6 +11,7 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/problem"
@@ -70,7 +71,7 @@ func TestProblemIsLoggedWithoutACallOfStatus(t *testing.T) {
 		lines := nodetest.RecordLog(c)
 		m := nodetest.Start(t, c)
 		time.Sleep(time.Minute)
-		problem.Of(m).Raise("test", problem.Storage, "the disk is full", 0)
+		layer.Of(m).Problems.Raise("test", problem.Storage, "the disk is full", 0)
 		time.Sleep(time.Minute)
 		if strings.Count(lines.Text(), "the disk is full") != 1 {
 			t.Error(lines.Text())

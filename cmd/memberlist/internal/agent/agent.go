@@ -43,6 +43,7 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfrpc"
 	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/serf"
 	"github.com/swimguard/memberlist/status"
@@ -233,10 +234,10 @@ func (a *Agent) run() error {
 		if r.err != nil {
 			a.log.Error("reloading has failed", "err", r.err)
 			a.reloads.failure.Store(backport.New(r.err.Error()))
-			problem.Of(a.list).Raise("reload", problem.Reload, "the last reload has failed, and the log says why", 0) // the error may quote a secret
+			layer.Of(a.list).Problems.Raise("reload", problem.Reload, "the last reload has failed, and the log says why", 0) // the error may quote a secret
 		} else {
 			a.reloads.failure.Store(nil)
-			problem.Of(a.list).Clear("reload")
+			layer.Of(a.list).Problems.Clear("reload")
 			a.checkExposure()
 			a.server.Publish(status.Event{Event: "reloaded"})
 		}

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/serf"
 )
 
@@ -15,7 +15,7 @@ type consulMember = serf.Member
 func (a *Agent) serveConsulMembers(*http.Request) (any, error) {
 	var all []consulMember
 	if a.o.plain {
-		for _, n := range peek.Members(a.list) {
+		for _, n := range layer.Members(a.list) {
 			all = append(all, consulMember{
 				Name: n.Name, Addr: n.Addr, Port: n.Port, Tags: Tags{}, Status: serf.StatusAlive,
 				ProtocolMin: n.PMin, ProtocolMax: n.PMax, ProtocolCur: n.PCur, DelegateMin: n.DMin, DelegateMax: n.DMax, DelegateCur: n.DCur,

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/usertext"
 )
@@ -14,7 +15,7 @@ import (
 // checkExposure raises a problem while any host can make this agent act.
 func (a *Agent) checkExposure() {
 	const source = "exposure"
-	problems := problem.Of(a.list)
+	problems := layer.Of(a.list).Problems
 	open := !a.o.Config.EncryptionEnabled() && !net.ParseIP(a.o.Config.BindAddr).IsLoopback()
 	switch {
 	case a.o.rpc.open:

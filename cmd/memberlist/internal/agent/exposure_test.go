@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
@@ -113,7 +114,7 @@ func TestUnsavedTagsAreAProblemUntilTheyAreSaved(t *testing.T) {
 		for _, path := range []string{"missing/tags", "tags"} {
 			a.tags.path = path
 			a.tags.save(Tags{"role": "web"})
-			if got := problem.Of(a.list).IsRaised(problem.Storage); got != (path != "tags") {
+			if got := layer.Of(a.list).Problems.IsRaised(problem.Storage); got != (path != "tags") {
 				t.Errorf("%s: %v", path, a.list.Status())
 			}
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/backport"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -45,7 +45,7 @@ func (o *Options) mayFollow() bool {
 
 // noticePlainCluster closes a.plainCluster and reports true if the agent is to start again as a plain member.
 func (a *Agent) noticePlainCluster() bool {
-	if !a.o.mayFollow() || a.ready.Load() || !metOtherKind(peek.SeedsOf(a.list).JoinError()) {
+	if !a.o.mayFollow() || a.ready.Load() || !metOtherKind(layer.Of(a.list).Joiner.JoinError()) {
 		return false
 	}
 	close(a.plainCluster)

@@ -9,6 +9,7 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/hooks"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/usertext"
@@ -133,9 +134,9 @@ func (a *Agent) callHandlersForStatus(event status.Event) {
 func (a *Agent) backlogLoop() {
 	for wait.Sleep(a.ctx, 15*time.Second) {
 		if _, stalled := a.handlers.Backlog(); stalled > problem.Restart {
-			problem.Of(a.list).Raise("handlers", problem.SlowProgram, "events wait for a handler that has taken none for "+human.Duration(stalled), 0)
+			layer.Of(a.list).Problems.Raise("handlers", problem.SlowProgram, "events wait for a handler that has taken none for "+human.Duration(stalled), 0)
 		} else {
-			problem.Of(a.list).Clear("handlers")
+			layer.Of(a.list).Problems.Clear("handlers")
 		}
 	}
 }

@@ -11,8 +11,9 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/backport"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 	"github.com/swimguard/memberlist/internal/wait"
 	"github.com/swimguard/memberlist/seeds"
 )
@@ -68,7 +69,7 @@ func (a *Agent) joinWhileAlone() {
 	for a.hasSeeds() && len(a.reloads.seeds.changed) == 0 && a.list.NumMembers() == 1 {
 		if time.Now().After(next) {
 			// The status has the errors of the source and of the joins.
-			found, _ := peek.SeedsOf(a.list).AskSource(a.ctx, peek.Meanwhile{Join: joinEarly}, a.seedSource())
+			found, _ := layer.Of(a.list).Joiner.AskSource(a.ctx, joining.Meanwhile{Join: joinEarly}, a.seedSource())
 			addrs = slices.DeleteFunc(addrs, func(addr string) bool { return slices.Contains(found, addr) })
 			forget()
 			addrs = slices.Clone(found)
@@ -126,7 +127,7 @@ func (a *Agent) joinSeeds(source seeds.Source) (answered int, err error) {
 	joinEarly := func(addr string) {
 		a.join(a.ctx, []string{addr}, a.o.serf.replay) // the join below reports the result
 	}
-	addrs, err := peek.SeedsOf(a.list).AskSource(a.ctx, peek.Meanwhile{Join: joinEarly}, source)
+	addrs, err := layer.Of(a.list).Joiner.AskSource(a.ctx, joining.Meanwhile{Join: joinEarly}, source)
 	if err != nil {
 		a.log.Warn("cannot read the addresses to join", "err", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/keyfile"
-	"github.com/swimguard/memberlist/internal/peek"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
@@ -58,7 +58,7 @@ func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string)
 // awaitsJoin reports whether this agent has never had another member, although it has other seeds than itself or has
 // tried to join.
 func (a *Agent) awaitsJoin() bool {
-	node := peek.SeedsOf(a.list)
+	node := layer.Of(a.list).Joiner
 	if node.HasJoined() || a.list.NumMembers() > 1 {
 		return false
 	}

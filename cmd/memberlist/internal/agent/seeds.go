@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/resolve"
 )
@@ -39,7 +40,7 @@ func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
 	o, s := a.current.Load(), &a.reloads.seeds
 	addrs, err := o.seeds(ctx)
 	s.unreadable.Store(err != nil)
-	if problems := problem.Of(a.list); len(o.join) > 0 && len(addrs) == 0 && a.list.NumMembers() == 1 {
+	if problems := layer.Of(a.list).Problems; len(o.join) > 0 && len(addrs) == 0 && a.list.NumMembers() == 1 {
 		problems.Raise("seeds", problem.JoinFailed, "-join gives no address: "+cmp.Or(err, errNoSeeds).Error(), time.Minute)
 	} else {
 		problems.Clear("seeds")

@@ -13,6 +13,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/keyfile/safefile"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
 	"github.com/swimguard/memberlist/internal/usertext"
 	"github.com/swimguard/memberlist/serf"
@@ -161,7 +162,7 @@ func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()
 
 // save stores the tags. It logs a failure, and raises a problem that lasts until the next success.
 func (s *tagStore) save(tags Tags) error {
-	problems := problem.Of(s.node.Memberlist())
+	problems := layer.Of(s.node.Memberlist()).Problems
 	if err := s.writeFiles(tags); err != nil {
 		problems.Raise("tags", problem.Storage, "the tags are not saved: "+err.Error(), 0)
 		warnOfUnsavedTags(s.log, err)
