@@ -26,14 +26,14 @@ func TestOneAnswerOfTheSourceRestartsThePatience(t *testing.T) {
 
 func TestUnresolvedNameDelaysReadiness(t *testing.T) {
 	inWorld(t, func(w *world) {
-		ready := false
-		r := readiness{ready: func() { ready = true }, node: layer.Of(w.start(0)).Joiner, began: time.Now()}
+		r := layer.Of(w.start(0)).Joiner.NewReadyWait()
+		began := time.Now()
 		for _, want := range []bool{false, true} {
-			r.update(1, map[string]bool{"seeds.invalid": false}, true, false)
+			ready := r.Update(1, map[string]bool{"seeds.invalid": false}, true, false)
 			if ready != want {
-				t.Errorf("after %v: ready is %v", time.Since(r.began), ready)
+				t.Errorf("after %v: ready is %v", time.Since(began), ready)
 			}
-			time.Sleep(aloneFor)
+			time.Sleep(time.Minute)
 		}
 	})
 }

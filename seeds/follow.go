@@ -10,6 +10,7 @@ import (
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/shell/joining"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -80,6 +81,7 @@ func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, opt
 	for _, option := range options {
 		option(f)
 	}
+	f.readiness.Wanted = f.ready != nil
 	for {
 		began := time.Now()
 		pause, err := f.round(ctx)
@@ -98,9 +100,10 @@ type follower struct {
 	source Source
 	join   func(context.Context, []string) (int, error)
 	report func(error)
+	ready  func() // of OnReady, or nil
 	rng    *rand.Rand
 
-	readiness readiness
+	readiness joining.ReadyWait
 	failure   sourceFailure
 
 	whole  []string             // the last answer of source that had no error
@@ -120,7 +123,7 @@ func newFollower(list *memberlist.Memberlist, source Source) *follower {
 		join:      list.JoinContext,
 		report:    func(error) {},
 		rng:       rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		readiness: readiness{node: layer.Of(list).Joiner, began: time.Now(), dnsDeadline: time.Now().Add(dnsPatience)},
+		readiness: layer.Of(list).Joiner.NewReadyWait(),
 		known:     map[string]time.Time{},
 		checked:   map[string]time.Time{},
 	}
@@ -142,13 +145,13 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 		return 0, err
 	}
 	f.failure.note(layer.Of(f.list).Problems, failure, f.list.NumMembers() <= 1)
-	f.readiness.noteLookups(failure)
+	f.readiness.NoteLookups(failure)
 	f.remember(isMember)
 	f.names = len(slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !resolve.IsName(arg) }))
 	missing := f.due(isMember)
 	due := f.takeTurns(missing)
 	f.wasMember = isMember
-	batch := slices.Concat(due, f.readiness.balancers(f.list.NumMembers(), isMember))
+	batch := slices.Concat(due, f.readiness.Balancers(f.list.NumMembers(), isMember))
 	batch = batch[:min(len(batch), atOnce)]
 	for _, address := range batch {
 		f.known[address] = time.Now()
@@ -156,7 +159,10 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	answered := f.startChecks(ctx, f.toCheck(missing, due))
 	f.joinBatch(ctx, batch, due[min(len(due), atOnce):])
 	untried := len(due) > atOnce && f.known[due[atOnce]].IsZero()
-	f.readiness.update(f.list.NumMembers(), isMember, failure == nil, untried)
+	isReady := f.readiness.Update(f.list.NumMembers(), isMember, failure == nil, untried)
+	if isReady {
+		f.declareReady()
+	}
 	if err := f.joinAnswered(ctx, answered()); err != nil {
 		return 0, err
 	}

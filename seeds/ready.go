@@ -3,13 +3,10 @@ package seeds
 import (
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/problem"
-	"github.com/swimguard/memberlist/internal/resolve"
-	"github.com/swimguard/memberlist/internal/shell/joining"
 )
 
 // Ready is a readiness probe. It returns nil if the node has joined and knows of no reason why the
@@ -47,16 +44,12 @@ import (
 //
 // Ready never waits for the network or for callbacks. Do not use it for a liveness probe.
 func Ready(list *memberlist.Memberlist) error {
-	node := layer.Of(list).Joiner
-	state, s := node.Readiness(), list.Status()
-	state.Asked.Store(true)
-	if node.HasJoined() {
-		state.Joined.Store(true)
-	}
+	s := list.Status()
+	joined, leaving := layer.Of(list).Joiner.Readiness()
 	switch {
 	case s.NotMember != "":
 		return errors.New("not ready: " + s.NotMember)
-	case state.Leaving.Load():
+	case leaving:
 		return errors.New("not ready: this node is leaving")
 	case s.NameTakenBy != "":
 		return errors.New("not ready: the members list another node under this name, at " + s.NameTakenBy)
@@ -64,7 +57,7 @@ func Ready(list *memberlist.Memberlist) error {
 		return errors.New("not ready: the members cannot reach this node at " + s.Address)
 	case slices.ContainsFunc(s.Problems(), isPacketLoss):
 		return errors.New("not ready: the members hide this node, because it loses most of its packets")
-	case state.Joined.Load():
+	case joined:
 		return nil
 	case s.JoinError != "":
 		return errors.New("not ready: this node has not joined yet: " + s.JoinError)
@@ -77,91 +70,11 @@ func isPacketLoss(p memberlist.Problem) bool { return p.Code == problem.PacketLo
 
 // OnReady makes Follow call ready once, on the goroutine of Follow, when the node has joined or appears to be the first
 // member, by the rules of [Ready].
-func OnReady(ready func()) Option { return func(f *follower) { f.readiness.ready = ready } }
+func OnReady(ready func()) Option { return func(f *follower) { f.ready = ready } }
 
-// aloneFor is how long a node that may be the first waits for others.
-const aloneFor = time.Minute
-
-// dnsPatience is how long a timeout of DNS keeps a node from being the first. It is limited,
-// because a name server without its upstream can time out on every name that does not exist yet.
-const dnsPatience = 10 * time.Minute
-
-// readiness decides when a node has joined, for Ready and OnReady.
-type readiness struct {
-	ready  func() // of OnReady, or nil
-	joined bool
-	node   *joining.Joiner
-	began  time.Time // of the wait for aloneFor
-	warned bool
-
-	dnsDeadline time.Time // the end of dnsPatience
-	awaitsDNS   bool      // a look-up of this round has timed out before that
-}
-
-// balancers returns the addresses that have led a waiting node to itself, and may lead to another node next time.
-func (r *readiness) balancers(members int, isMember map[string]bool) (found []string) {
-	if r.joined || members > 1 {
-		return nil
-	}
-	for address, member := range isMember {
-		if member && !r.node.IsOwnAddress(address) {
-			found = append(found, address)
-		}
-	}
-	return found
-}
-
-// noteLookups follows the look-ups of a round. failure is the error of the source.
-func (r *readiness) noteLookups(failure error) {
-	timedOut := resolve.TimedOut(failure) || r.node.Readiness().DNSFailed.Load()
-	r.awaitsDNS = timedOut && time.Now().Before(r.dnsDeadline)
-}
-
-// update follows a round. isMember is the result of LookupSeeds, and complete says that the source has not failed.
-// untried says that addresses wait for their first attempt.
-func (r *readiness) update(members int, isMember map[string]bool, complete, untried bool) {
-	if r.joined {
-		return
-	}
-	var own, perhapsOwn, others int
-	for address, member := range isMember {
-		switch isOwn := r.node.IsOwnAddress(address); {
-		case member && isOwn:
-			own++
-		case member || isOwn: // a balancer, or a loopback address at which this node does not listen
-			perhapsOwn++
-		case !resolve.IsName(address):
-			others++
-		}
-	}
-	if perhapsOwn > 0 && r.node.KnowsOthers() { // a seed runs, although Members may hide it
-		r.began = time.Now()
-	}
-	if r.awaitsDNS && own+perhapsOwn+others == 0 { // the names may well have addresses
-		r.began = time.Now()
-	}
-	onlyOne := complete && own == len(isMember)
-	mayBeFirst := own+perhapsOwn > 0 || others == 0
-	hasWaited := !untried && time.Since(r.began) >= aloneFor
-	nobodyRuns := hasWaited && time.Since(r.node.LastRefusal()) >= aloneFor
-	isWanted := r.ready != nil || r.node.Readiness().Asked.Load()
-	switch {
-	case members > 1, onlyOne, mayBeFirst && nobodyRuns:
-		r.declare()
-	case nobodyRuns && isWanted && !r.warned:
-		r.warned = true
-		r.node.WarnNotReady()
-	}
-}
-
-// declare makes the node ready, unless it is already.
-func (r *readiness) declare() {
-	if r.joined {
-		return
-	}
-	r.joined = true
-	r.node.Readiness().Joined.Store(true)
-	if r.ready != nil {
-		r.ready()
+func (f *follower) declareReady() {
+	first := f.readiness.Declare()
+	if first && f.ready != nil {
+		f.ready()
 	}
 }

@@ -34,7 +34,7 @@ func (f *follower) joinOne(ctx context.Context, address string) {
 	f.known[address] = time.Now()
 	f.joinAll(ctx, []string{address})
 	if f.list.NumMembers() > 1 {
-		f.readiness.declare()
+		f.declareReady()
 	}
 }
 

@@ -141,7 +141,7 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 		return wordedError{"Leave called after Shutdown", memberlist.ErrShutdown}
 	}
 	defer s.advance(SerfLeft)
-	layer.Of(s.list).Joiner.Readiness().Leaving.Store(true)
+	layer.Of(s.list).Joiner.BeginLeave()
 	if s.snapshot != nil {
 		s.snapshot.Leave()
 	}

@@ -30,7 +30,7 @@ type Joiner struct {
 	report   *report.Reporter
 	life     *life.Life
 
-	readiness Readiness
+	readiness readiness
 }
 
 // New returns the Joiner of a node.

@@ -31,7 +31,7 @@ func (j *Joiner) LookupSeeds(ctx context.Context, existing []string) (isMember m
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	j.readiness.DNSFailed.Store(slices.ContainsFunc(errs, resolve.TimedOut))
+	j.readiness.dnsFailed.Store(slices.ContainsFunc(errs, resolve.TimedOut))
 	for i, arg := range existing {
 		if len(found[i]) == 0 {
 			ip, _ := resolve.IPAddress(arg, j.settings.Port())

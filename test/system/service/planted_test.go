@@ -40,8 +40,8 @@ var planted = []struct {
 	}}},
 	{"OnReady fires at once", 2, joinsFirst, []unmend.Edit{{
 		File: "seeds/ready.go",
-		Old:  "f.readiness.ready = ready",
-		New:  "f.readiness.ready = ready; if unmended { ready(); f.readiness.ready = nil }",
+		Old:  "f.ready = ready",
+		New:  "f.ready = ready; if unmended { ready(); f.ready = nil }",
 	}}},
 	{"nobody is ever suspected", 5, removed, []unmend.Edit{{
 		File: "internal/swim/core/state_suspect.go",
