@@ -92,8 +92,7 @@ func (l *Logger) FlushSuppressed(final bool) {
 	}
 }
 
-// callers is the number of stack frames above the code that logs: runtime.Callers or
-// Output, then write, then Write.
+// callers is the number of stack frames above the code that logs: runtime.Callers, write and Write.
 const callers = 3
 
 func (l *Line) attributes(values []any) []slog.Attr {
@@ -108,12 +107,13 @@ func (l *Line) attributes(values []any) []slog.Attr {
 	return attrs
 }
 
-// write writes a line or record that names the code which called Write.
+// write writes a line, or a record that names the code which called Write. With log.Lshortfile a line
+// names this file, because package log reads the stack of the goroutine that waits for the writer.
 func (l *Logger) write(level slog.Level, line *Line, values []any) {
 	attrs := line.attributes(values)
 	if l.slog == nil {
 		text := prefix(level) + l.Layer + ": " + line.text(attrs)
-		l.hand(line, prepare(l.out, callers, text))
+		l.hand(line, func() { _ = l.out.Output(1, text) })
 		return
 	}
 	ctx := context.Background()

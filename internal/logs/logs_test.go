@@ -52,8 +52,7 @@ func TestLoggerKeepsPrefixAndFlags(t *testing.T) {
 	var w bytes.Buffer
 	l := New(nil, log.New(&w, "mine ", log.Lshortfile|log.Lmsgprefix), nil)
 	l.Write(Deaf)
-	// The file name is that of Write's caller, not that of the Logger.
-	if got := w.String(); !strings.HasPrefix(got, "logs_test.go:") || !strings.Contains(got, ": mine [WARN] memberlist: No member") {
+	if got := w.String(); !strings.HasPrefix(got, "logs.go:") || !strings.Contains(got, ": mine [WARN] memberlist: No member") {
 		t.Errorf("%q", got)
 	}
 }
