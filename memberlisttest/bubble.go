@@ -2,53 +2,17 @@ package memberlisttest
 
 import (
 	"errors"
-	"regexp"
-	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/internal/stacktrace"
 )
 
 // Virtual time stops at the end of a synctest bubble, and the runtime panics if a goroutine is
 // left, even one that only sleeps. Stack traces are the only place that names a goroutine's bubble.
-
-var (
-	bubbleInTrace  = regexp.MustCompile(`\Agoroutine .*, synctest bubble (\d+)`)
-	libraryInTrace = regexp.MustCompile(`\n` + regexp.QuoteMeta(module) + `[a-z/]*\.`)
-)
-
-// bubbleOf returns the number of the bubble in a goroutine's stack trace, or "".
-func bubbleOf(trace string) string {
-	if m := bubbleInTrace.FindStringSubmatch(trace); m != nil {
-		return m[1]
-	}
-	return ""
-}
-
-func ownBubble() string { return bubbleOf(stackTraces(false)) }
-
-func stackTraces(all bool) string {
-	for size := 64 << 10; ; size *= 4 {
-		buf := make([]byte, size)
-		if n := runtime.Stack(buf, all); n < size {
-			return string(buf[:n])
-		}
-	}
-}
-
-// leftIn returns the stack traces of a bubble's goroutines, except those that run the test.
-func leftIn(bubble string) (traces []string) {
-	for trace := range strings.SplitSeq(stackTraces(true), "\n\n") {
-		runsTest := strings.Contains(trace, "\ntesting.tRunner(") || strings.Contains(trace, "\ntesting/synctest.")
-		if !runsTest && bubbleOf(trace) == bubble {
-			traces = append(traces, trace)
-		}
-	}
-	return traces
-}
 
 // bubbleEnd waits for the goroutines that the clusters of one bubble have left. It runs after the
 // cleanup of all these clusters, but before one that the test has registered earlier.
@@ -65,7 +29,7 @@ var bubbleEnds sync.Map
 
 // endOfBubble returns the bubbleEnd of t. Outside a bubble, that never runs.
 func endOfBubble(t testing.TB) *bubbleEnd {
-	b := &bubbleEnd{bubble: ownBubble()}
+	b := &bubbleEnd{bubble: stacktrace.OwnBubble()}
 	if b.bubble == "" {
 		return b
 	}
@@ -117,7 +81,7 @@ func (b *bubbleEnd) awaitGoroutines() (left []string) {
 	began := time.Now()
 	for _, after := range []time.Duration{instant, time.Second, 10 * time.Second, time.Minute, serviceTimeout} {
 		time.Sleep(after - time.Since(began))
-		left = leftIn(b.bubble)
+		left = stacktrace.LeftIn(b.bubble)
 		if !slices.ContainsFunc(left, b.needsTime) {
 			break
 		}
@@ -128,5 +92,5 @@ func (b *bubbleEnd) awaitGoroutines() (left []string) {
 // needsTime reports whether a goroutine is worth a wait. The others may check something
 // periodically until a later cleanup ends them, and would find the members shut down.
 func (b *bubbleEnd) needsTime(trace string) bool {
-	return b.awaitsAll.Load() || libraryInTrace.MatchString(trace)
+	return b.awaitsAll.Load() || stacktrace.InLibrary(trace)
 }

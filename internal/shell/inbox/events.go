@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/stacktrace"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -17,10 +18,10 @@ import (
 type eventQueue struct {
 	mu       sync.Mutex // its holder locks nothing but view.mu, progress and the Startup
 	backlog  swim.Backlog
-	active   bool           // deliverNext runs or is about to start
-	stopped  bool           // nothing is delivered any more
-	callback life.Goroutine // the goroutine of the callback in progress, 0 if there is none
-	progress wait.Progress  // counts the notices that were queued and delivered
+	active   bool                 // deliverNext runs or is about to start
+	stopped  bool                 // nothing is delivered any more
+	callback stacktrace.Goroutine // the goroutine of the callback in progress, 0 if there is none
+	progress wait.Progress        // counts the notices that were queued and delivered
 
 	// unseen is the member that the notice in progress changes, until that is published. Readers load it without mu.
 	unseen    atomic.Pointer[swim.Record]
@@ -124,7 +125,7 @@ const burst = 4
 // Shutdown waits for the callback in progress, but only life.Grace, because it may be the caller of Shutdown.
 func (b *Inbox) deliverNext() {
 	defer b.life.LeaveWork()
-	self, started, more := life.Current(), uint64(0), false
+	self, started, more := stacktrace.Current(), uint64(0), false
 	defer func() {
 		if more {
 			b.Deliver()
@@ -141,7 +142,7 @@ func (b *Inbox) deliverNext() {
 
 // deliver tells the delegate of the oldest notice. It sets more if another one waits, even if the callback ends
 // its goroutine, as testing.T.FailNow does.
-func (b *Inbox) deliver(self life.Goroutine, more *bool) {
+func (b *Inbox) deliver(self stacktrace.Goroutine, more *bool) {
 	b.messages.progress.AwaitBriefly(b.events.nextAfter())
 	n, ok := b.next(self)
 	*more = false
@@ -172,7 +173,7 @@ func (q *eventQueue) nextAfter() uint64 {
 
 // next takes the oldest notice out of the queue, for a callback on the given goroutine. ok is
 // false if there is none: the next notice starts deliverNext again.
-func (b *Inbox) next(callback life.Goroutine) (n swim.Notice, ok bool) {
+func (b *Inbox) next(callback stacktrace.Goroutine) (n swim.Notice, ok bool) {
 	q := &b.events
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -250,14 +251,14 @@ const CallersPatience = life.BlockedAfter
 // Only the number of the goroutine tells such a call from other calls, because these methods have
 // no argument for it. Without the numbers, a call from within a callback would wait for
 // CallersPatience.
-func (b *Inbox) CurrentCallback() life.Goroutine {
+func (b *Inbox) CurrentCallback() stacktrace.Goroutine {
 	b.events.mu.Lock()
 	callback := b.events.callback
 	b.events.mu.Unlock()
 	if callback == 0 {
 		return 0 // the usual case
 	}
-	if self, starter := life.CurrentAndStarter(); callback != self && callback != starter {
+	if self, starter := stacktrace.CurrentAndStarter(); callback != self && callback != starter {
 		return 0
 	}
 	return callback
@@ -270,7 +271,7 @@ func (b *Inbox) CurrentCallback() life.Goroutine {
 //
 // within is what CurrentCallback returned when the method began. While that callback runs,
 // AwaitEvents does not wait, because the callback waits for the method.
-func (b *Inbox) AwaitEvents(ctx context.Context, within life.Goroutine, patience time.Duration) bool {
+func (b *Inbox) AwaitEvents(ctx context.Context, within stacktrace.Goroutine, patience time.Duration) bool {
 	q := &b.events
 	q.mu.Lock()
 	last := q.progress.Last()

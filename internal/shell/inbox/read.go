@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/logs"
-	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/stacktrace"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -125,7 +125,7 @@ func (b *Inbox) ReadSelf() *swim.Node {
 // a change that is still not published.
 func (b *Inbox) readsAhead() bool {
 	configured := b.settings.MembersWait()
-	if configured < 0 || life.CalledByShell() {
+	if configured < 0 || stacktrace.CalledByShell() {
 		return false
 	}
 	q := &b.events
@@ -137,7 +137,7 @@ func (b *Inbox) readsAhead() bool {
 	if unseen == nil || inVain {
 		return unseen != nil
 	}
-	if !life.StopsVirtualClock(callback, published) {
+	if !stacktrace.StopsVirtualClock(callback, published) {
 		select {
 		case <-published:
 			return false

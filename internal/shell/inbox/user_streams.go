@@ -8,7 +8,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/reason"
-	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/stacktrace"
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
@@ -115,7 +115,7 @@ func (b *Inbox) HoldUserData() (release func()) {
 // TellJoined waits until the program knows the members that Join has found, and has their
 // user state. If AwaitEvents does not wait that long, the state follows later. TellJoined
 // returns the callback for which the next call need not wait: see AwaitEvents.
-func (b *Inbox) TellJoined(ctx context.Context, within life.Goroutine, state []byte) life.Goroutine {
+func (b *Inbox) TellJoined(ctx context.Context, within stacktrace.Goroutine, state []byte) stacktrace.Goroutine {
 	if b.AwaitEvents(ctx, within, CallersPatience) {
 		b.program.MergeRemoteState(state, true)
 		return within

@@ -1,9 +1,11 @@
-package life
+package stacktrace
 
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"runtime"
+	"strings"
 	"time"
 )
 
@@ -52,3 +54,42 @@ func stateOf(g Goroutine) []byte {
 		}
 	}
 }
+
+var (
+	bubbleInTrace  = regexp.MustCompile(`\Agoroutine .*, synctest bubble (\d+)`)
+	libraryInTrace = regexp.MustCompile(`\n` + regexp.QuoteMeta(module) + `[a-z/]*\.`)
+)
+
+// bubbleOf returns the number of the bubble in a goroutine's stack trace, or "".
+func bubbleOf(trace string) string {
+	if m := bubbleInTrace.FindStringSubmatch(trace); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+// OwnBubble returns the number of the caller's synctest bubble, or "".
+func OwnBubble() string { return bubbleOf(stackTraces(false)) }
+
+func stackTraces(all bool) string {
+	for size := 64 << 10; ; size *= 4 {
+		buf := make([]byte, size)
+		if n := runtime.Stack(buf, all); n < size {
+			return string(buf[:n])
+		}
+	}
+}
+
+// LeftIn returns the stack traces of a bubble's goroutines, except those that run the test.
+func LeftIn(bubble string) (traces []string) {
+	for trace := range strings.SplitSeq(stackTraces(true), "\n\n") {
+		runsTest := strings.Contains(trace, "\ntesting.tRunner(") || strings.Contains(trace, "\ntesting/synctest.")
+		if !runsTest && bubbleOf(trace) == bubble {
+			traces = append(traces, trace)
+		}
+	}
+	return traces
+}
+
+// InLibrary reports whether a trace from LeftIn has a function of this library.
+func InLibrary(trace string) bool { return libraryInTrace.MatchString(trace) }
