@@ -16,7 +16,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/backport"
-	"github.com/swimguard/memberlist/internal/places"
+	"github.com/swimguard/memberlist/internal/streamlimit"
 )
 
 // Guest is a connection that another host has dialed.
@@ -36,7 +36,7 @@ type Guest struct {
 
 // Arrive gives a new connection a place, and HandshakeTimeout. The caller must call Leave.
 func (h *Hub) Arrive(remote net.Addr) *Guest {
-	g := &Guest{hub: h, remote: remote, host: places.HostOf(AddrPort(remote).Addr())}
+	g := &Guest{hub: h, remote: remote, host: streamlimit.HostOf(AddrPort(remote).Addr())}
 	g.Context, g.cancel = context.WithCancelCause(h.Running)
 	g.timer = time.AfterFunc(HandshakeTimeout, func() { g.cancel(os.ErrDeadlineExceeded) })
 	h.guests.move(g, &h.guests.waiting)

@@ -13,10 +13,10 @@ import (
 
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
-	"github.com/swimguard/memberlist/internal/places"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/seal"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
+	"github.com/swimguard/memberlist/internal/streamlimit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -49,13 +49,13 @@ const (
 type Conn struct {
 	streams *Streams
 	conn    net.Conn
-	buf     []byte        // received or decrypted, and not taken yet; never overwritten
-	held    int           // bytes of the allocation that buf is a part of
-	read    int           // bytes received in all
-	all     bool          // buf holds the whole rest of the frame, which was encrypted or compressed
-	own     bool          // this node opened the stream
-	sealed  uint32        // bytes of the last encrypted frame
-	place   *places.Place // for a large frame, or nil
+	buf     []byte             // received or decrypted, and not taken yet; never overwritten
+	held    int                // bytes of the allocation that buf is a part of
+	read    int                // bytes received in all
+	all     bool               // buf holds the whole rest of the frame, which was encrypted or compressed
+	own     bool               // this node opened the stream
+	sealed  uint32             // bytes of the last encrypted frame
+	place   *streamlimit.Place // for a large frame, or nil
 	frames  envelope.Frames
 	behind  []byte // in version 2: the bytes that were read beyond the last frame
 
@@ -376,7 +376,7 @@ func (c *Conn) makeRoom(want int) {
 }
 
 // places returns the places for large frames on streams like this one.
-func (c *Conn) places() *places.Places {
+func (c *Conn) places() *streamlimit.Places {
 	if c.own {
 		return &c.streams.limits.ownLarge
 	}

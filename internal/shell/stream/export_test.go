@@ -4,8 +4,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/places"
 	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/streamlimit"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -22,10 +22,10 @@ var (
 	AbandonWire = abandonWire
 )
 
-func (c *Conn) BytesRead() int         { return c.read }
-func (c *Conn) BufferSize() int        { return cap(c.buf) }
-func (c *Conn) Place() *places.Place   { return c.place }
-func (c *Conn) Places() *places.Places { return c.places() }
+func (c *Conn) BytesRead() int              { return c.read }
+func (c *Conn) BufferSize() int             { return cap(c.buf) }
+func (c *Conn) Place() *streamlimit.Place   { return c.place }
+func (c *Conn) Places() *streamlimit.Places { return c.places() }
 
 func (s *Streams) TakeUserMessage(c *Conn) (func(), error) {
 	return s.takeUserMessage(c, wire.TypeUser)

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/swimguard/memberlist/internal/places"
+	"github.com/swimguard/memberlist/internal/streamlimit"
 )
 
 // These limits bound the memory and time that other nodes can make this node spend on streams. Streams beyond
@@ -50,16 +50,16 @@ const (
 type streamLimits struct {
 	inbound   atomic.Int32 // at most maxStreams
 	bySource  sourceLimit
-	pings     atomic.Int32  // at most maxStreamPings
-	pushPulls places.Places // push/pulls that others began
-	large     places.Places // large frames on streams that others opened
-	ownLarge  places.Places // large frames on streams that this node opened
+	pings     atomic.Int32       // at most maxStreamPings
+	pushPulls streamlimit.Places // push/pulls that others began
+	large     streamlimit.Places // large frames on streams that others opened
+	ownLarge  streamlimit.Places // large frames on streams that this node opened
 }
 
 func (l *streamLimits) init() {
-	l.pushPulls = places.Places{Most: maxPushPulls, PerSource: maxPushPulls, Spare: sparePushPulls}
-	l.large = places.Places{Most: largePlaces, PerSource: largePlacesPerSource}
-	l.ownLarge = places.Places{Most: largePlaces, PerSource: largePlaces}
+	l.pushPulls = streamlimit.Places{Most: maxPushPulls, PerSource: maxPushPulls, Spare: sparePushPulls}
+	l.large = streamlimit.Places{Most: largePlaces, PerSource: largePlacesPerSource}
+	l.ownLarge = streamlimit.Places{Most: largePlaces, PerSource: largePlaces}
 }
 
 // sourceLimit counts the streams in progress by the host that they come from.
@@ -102,5 +102,5 @@ func sourceOf(conn net.Conn) netip.Addr {
 	if !ok || remote == nil {
 		return netip.Addr{}
 	}
-	return places.HostOf(remote.AddrPort().Addr())
+	return streamlimit.HostOf(remote.AddrPort().Addr())
 }

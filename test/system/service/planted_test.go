@@ -8,24 +8,24 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swimguard/memberlist/internal/test/plantfault"
 	"github.com/swimguard/memberlist/internal/test/testkit"
-	"github.com/swimguard/memberlist/internal/test/unmend"
 )
 
-var unmendFlag = flag.Bool("unmend", false, "plant faults in the product, and require that the checks find them; with -runs, list the seeds that do")
+var plantedFlag = flag.Bool("planted", false, "plant faults in the product, and require that the checks find them; with -runs, list the seeds that do")
 
 // planted has faults of the product, each with one of CI's seeds and the check that finds the fault on that day.
 var planted = []struct {
 	fault string
 	seed  uint64
 	check string
-	edits []unmend.Edit
+	edits []plantfault.Edit
 }{
-	{"ring keeps dead members", 5, removed, []unmend.Edit{{
+	{"ring keeps dead members", 5, removed, []plantfault.Edit{{
 		File: "ring/ring.go",
 		Old:  "members = next",
 		New: `for _, old := range members {
-			if unmended && !slices.ContainsFunc(next, func(n *memberlist.Node) bool { return n.Name == old.Name }) {
+			if isPlanted && !slices.ContainsFunc(next, func(n *memberlist.Node) bool { return n.Name == old.Name }) {
 				kept := *old
 				kept.State = memberlist.StateAlive
 				next = append(next, &kept)
@@ -33,63 +33,63 @@ var planted = []struct {
 		}
 		members = next`,
 	}}},
-	{"Leave tells nobody", 1, cleanLeave, []unmend.Edit{{
+	{"Leave tells nobody", 1, cleanLeave, []plantfault.Edit{{
 		File: "internal/swim/core/leave.go",
 		Old:  "if c.self == nil {",
-		New:  "if c.self == nil || unmended {",
+		New:  "if c.self == nil || isPlanted {",
 	}}},
-	{"OnReady fires at once", 2, joinsFirst, []unmend.Edit{{
+	{"OnReady fires at once", 2, joinsFirst, []plantfault.Edit{{
 		File: "seeds/ready.go",
 		Old:  "f.ready = ready",
-		New:  "f.ready = ready; if unmended { ready(); f.ready = nil }",
+		New:  "f.ready = ready; if isPlanted { ready(); f.ready = nil }",
 	}}},
-	{"nobody is ever suspected", 5, removed, []unmend.Edit{{
+	{"nobody is ever suspected", 5, removed, []plantfault.Edit{{
 		File: "internal/swim/core/state_suspect.go",
 		Old:  "if a.incarnation < m.Incarnation() || m.Gone() {",
-		New:  "if a.incarnation < m.Incarnation() || m.Gone() || (unmended && !a.witness) {",
+		New:  "if a.incarnation < m.Incarnation() || m.Gone() || (isPlanted && !a.witness) {",
 	}}},
-	{"a key request skips hidden members", 31, lockedOut, []unmend.Edit{{
+	{"a key request skips hidden members", 31, lockedOut, []plantfault.Edit{{
 		File: "serf/ask.go",
 		Old:  "if matcher.Matches(m.Name, m.Meta) {",
-		New:  "if matcher.Matches(m.Name, m.Meta) && !(unmended && read(s, (*core.Core).Hidden)[m.Name] != nil) {",
+		New:  "if matcher.Matches(m.Name, m.Meta) && !(isPlanted && read(s, (*core.Core).Hidden)[m.Name] != nil) {",
 	}, {
 		File: "serf/keys.go",
 		Old:  "m.Status == core.Failed && why.LossPercent > 0",
-		New:  "m.Status == core.Failed && why.LossPercent > 0 && !unmended",
+		New:  "m.Status == core.Failed && why.LossPercent > 0 && !isPlanted",
 	}}},
-	{"SetTags tells nobody", 26, metaKnown, []unmend.Edit{{
+	{"SetTags tells nobody", 26, metaKnown, []plantfault.Edit{{
 		File: "serf/member.go",
 		Old:  "return s.Memberlist().UpdateNodeContext(ctx)",
-		New:  "if unmended { return nil }; return s.Memberlist().UpdateNodeContext(ctx)",
+		New:  "if isPlanted { return nil }; return s.Memberlist().UpdateNodeContext(ctx)",
 	}}},
-	{"ignoreOld has no effect", 26, noOldEvent, []unmend.Edit{{
+	{"ignoreOld has no effect", 26, noOldEvent, []plantfault.Edit{{
 		File: "serf/join.go",
 		Old:  "c.BeginJoin(ignoreOld)",
-		New:  "c.BeginJoin(ignoreOld && !unmended)",
+		New:  "c.BeginJoin(ignoreOld && !isPlanted)",
 	}}},
-	{"ignoreOld skips the next events too", 26, delivered, []unmend.Edit{{ // resembles a known failure
+	{"ignoreOld skips the next events too", 26, delivered, []plantfault.Edit{{ // resembles a known failure
 		File: "serf/internal/core/pushpull.go",
 		Old:  "c.events.ignoreBefore(times.Event + 1)",
-		New:  "c.events.ignoreBefore(times.Event + 1); if unmended { c.events.ignoreBefore(times.Event + 3) }",
+		New:  "c.events.ignoreBefore(times.Event + 1); if isPlanted { c.events.ignoreBefore(times.Event + 3) }",
 	}}},
-	{"member lists are not repaired", 0, caughtUp, []unmend.Edit{{
+	{"member lists are not repaired", 0, caughtUp, []plantfault.Edit{{
 		File: "internal/swim/reconcile/checksum.go",
 		Old:  "if !lasts || r.Checksum() == 0 {",
-		New:  "if !lasts || r.Checksum() == 0 || unmended {",
+		New:  "if !lasts || r.Checksum() == 0 || isPlanted {",
 	}, {
 		File: "internal/swim/core/death_check.go",
 		Old:  "!c.p.Has(swim.MechChecksum) {",
-		New:  "!c.p.Has(swim.MechChecksum) || unmended {",
+		New:  "!c.p.Has(swim.MechChecksum) || isPlanted {",
 	}}},
-	{"a constant token", 1, higherToken, []unmend.Edit{{
+	{"a constant token", 1, higherToken, []plantfault.Edit{{
 		File: "view/own.go",
 		Old:  "err = f(held, mine.token)",
-		New:  "if unmended { err = f(held, 1) } else { err = f(held, mine.token) }",
+		New:  "if isPlanted { err = f(held, 1) } else { err = f(held, mine.token) }",
 	}}},
-	{"a repair is delivered twice", 5, atMostOnce, []unmend.Edit{{
+	{"a repair is delivered twice", 5, atMostOnce, []plantfault.Edit{{
 		File: "broadcast/core.go",
 		Old:  "c.stats.Repaired++",
-		New:  "c.stats.Repaired++; if unmended { messages = append(messages, r) }",
+		New:  "c.stats.Repaired++; if isPlanted { messages = append(messages, r) }",
 	}}},
 }
 
@@ -97,17 +97,17 @@ var planted = []struct {
 var scripted = map[string]string{"member lists are not repaired": missedKills}
 
 func TestChecksFindPlantedFaults(t *testing.T) {
-	if !*unmendFlag {
-		t.Skip("needs -unmend")
+	if !*plantedFlag {
+		t.Skip("needs -planted")
 	}
-	var edits []unmend.Edit
+	var edits []plantfault.Edit
 	for _, p := range planted {
 		for _, e := range p.edits {
 			e.Fault = p.fault
 			edits = append(edits, e)
 		}
 	}
-	program := unmend.Build(t, "../../..", edits)
+	program := plantfault.Build(t, "../../..", edits)
 	for _, p := range planted {
 		t.Run(p.fault, func(t *testing.T) {
 			if p.seed > ciDays {
@@ -121,7 +121,7 @@ func TestChecksFindPlantedFaults(t *testing.T) {
 				days = fmt.Sprint("-runs=", *runsFlag)
 			}
 			cmd := exec.CommandContext(t.Context(), program, "-test.run=^TestRandomDays$", "-shrink=0", days)
-			cmd.Env = append(os.Environ(), unmend.Variable+"="+p.fault, "GOMAXPROCS=1")
+			cmd.Env = append(os.Environ(), plantfault.Variable+"="+p.fault, "GOMAXPROCS=1")
 			out, _ := cmd.CombinedOutput() // the program must fail, and its output says how
 			found := false
 			for line := range strings.Lines(string(out)) {
@@ -131,7 +131,7 @@ func TestChecksFindPlantedFaults(t *testing.T) {
 				}
 			}
 			if !found {
-				again := testkit.ReplayCommand("-C", "test", "./system/service", "-run", t.Name(), "-v", "-unmend", fmt.Sprint("-runs=", ciDays))
+				again := testkit.ReplayCommand("-C", "test", "./system/service", "-run", t.Name(), "-v", "-planted", fmt.Sprint("-runs=", ciDays))
 				t.Errorf("%s\nThe check %q does not fail. To list the seeds that find the fault:\n%s", out, p.check, again)
 			}
 		})

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swimguard/memberlist/internal/test/unmend"
+	"github.com/swimguard/memberlist/internal/test/plantfault"
 )
 
-var unmendFlag = flag.Bool("sim.unmend", false, "check that each case of found.txt fails without its mend; with -sim.runs, count how many seeds do")
+var plantedFlag = flag.Bool("sim.planted", false, "check that each case of found.txt fails without its fix; with -sim.runs, count how many seeds do")
 
 const foundFile = "testdata/found.txt"
 
@@ -21,21 +21,21 @@ type foundFault struct {
 	name  string
 	rule  string // without the mend: the Result.Rule of each case, or a part of the failure of test
 	test  string // stands in for cases; may be empty
-	edits []unmend.Edit
+	edits []plantfault.Edit
 	cases []*Case
 }
 
-// TestFoundCasesFailUnmended checks that the cases of foundFile still reach their faults. Each change of the
+// TestFoundCasesFailWithoutTheirFix checks that the cases of foundFile still reach their faults. Each change of the
 // protocol shifts the random choices of a run, and a case that misses its fault passes for no reason.
 //
 // The test builds this package once, with the edits of all faults, and runs that program for each fault:
 // there it calls provoke, or runs the test that stands in for cases.
-func TestFoundCasesFailUnmended(t *testing.T) {
-	if !*unmendFlag {
-		t.Skip("needs -sim.unmend")
+func TestFoundCasesFailWithoutTheirFix(t *testing.T) {
+	if !*plantedFlag {
+		t.Skip("needs -sim.planted")
 	}
 	faults := readFound(t)
-	if name := os.Getenv(unmend.Variable); name != "" {
+	if name := os.Getenv(plantfault.Variable); name != "" {
 		for _, f := range faults {
 			if f.name == name {
 				f.provoke(t)
@@ -44,22 +44,22 @@ func TestFoundCasesFailUnmended(t *testing.T) {
 		}
 		t.Fatalf("%s has no fault %q", foundFile, name)
 	}
-	var edits []unmend.Edit
+	var edits []plantfault.Edit
 	for _, f := range faults {
 		edits = append(edits, f.edits...)
 	}
-	program, self := unmend.Build(t, "../..", edits), t.Name()
+	program, self := plantfault.Build(t, "../..", edits), t.Name()
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
-			cmd := exec.CommandContext(t.Context(), program, "-test.run=^"+cmp.Or(f.test, self)+"$", "-sim.unmend", fmt.Sprint("-sim.runs=", *runsFlag))
-			cmd.Env = append(os.Environ(), unmend.Variable+"="+f.name)
+			cmd := exec.CommandContext(t.Context(), program, "-test.run=^"+cmp.Or(f.test, self)+"$", "-sim.planted", fmt.Sprint("-sim.runs=", *runsFlag))
+			cmd.Env = append(os.Environ(), plantfault.Variable+"="+f.name)
 			out, err := cmd.CombinedOutput()
 			t.Logf("%s", out)
 			if f.test == "" && err != nil {
 				t.Error(err)
 			}
 			if f.test != "" && (err == nil || !strings.Contains(string(out), f.rule)) {
-				t.Errorf("without its mend %s must fail with %q. Change the test so that it reaches the fault again.", f.test, f.rule)
+				t.Errorf("without its fix %s must fail with %q. Change the test so that it reaches the fault again.", f.test, f.rule)
 			}
 		})
 	}
@@ -73,7 +73,7 @@ func (f *foundFault) provoke(t *testing.T) {
 		if r := runRecovering(c); breaksRule(r) {
 			fmt.Println(r.Err)
 		} else {
-			t.Errorf("without its mend this case must break the rule %q, but its error is: %v\n%v\n"+
+			t.Errorf("without its fix this case must break the rule %q, but its error is: %v\n%v\n"+
 				"Renew the case: -sim.runs=100 lists the seeds that break the rule. If they are few, change the faults.", f.rule, r.Err, c)
 		}
 		if *runsFlag == 0 {
@@ -106,7 +106,7 @@ func readFound(t *testing.T) (faults []*foundFault) {
 		t.Fatal(err)
 	}
 	f := new(foundFault) // takes what precedes the first fault
-	var e unmend.Edit
+	var e plantfault.Edit
 	var script string
 	for line := range strings.Lines(string(data)) {
 		line = strings.TrimSpace(line)

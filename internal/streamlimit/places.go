@@ -1,5 +1,5 @@
-// Package places limits how many streams do something expensive at a time.
-package places
+// Package streamlimit limits how many streams do something expensive at a time.
+package streamlimit
 
 import (
 	"context"

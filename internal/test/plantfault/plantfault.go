@@ -1,6 +1,6 @@
-// Package unmend builds the tests of a package with faults in the product, to show that the tests can fail.
+// Package plantfault builds the tests of a package with faults in the product, to show that the tests can fail.
 // One program has all faults, and a variable of the environment switches one of them on.
-package unmend
+package plantfault
 
 import (
 	"encoding/json"
@@ -15,9 +15,9 @@ import (
 )
 
 // Variable is the environment variable that names the fault that is switched on.
-const Variable = "UNMEND"
+const Variable = "PLANTED_FAULT"
 
-// Edit replaces a text that a Go file has exactly once. In the new text, the word "unmended" is true while the fault is
+// Edit replaces a text that a Go file has exactly once. In the new text, the word "isPlanted" is true while the fault is
 // switched on. Otherwise the new text must do the same as the old one.
 type Edit struct {
 	Fault    string
@@ -48,7 +48,7 @@ func Build(t *testing.T, root string, edits []Edit) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	program := filepath.Join(dir, "unmended.exe") // Windows needs the suffix
+	program := filepath.Join(dir, "planted_fault.exe") // Windows needs the suffix
 	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", write("overlay.json", overlay), "-o", program)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building with the edits: %v\n%sCorrect the new text of the edit.", err, out)
@@ -87,10 +87,10 @@ func apply(t *testing.T, root string, edits []Edit) map[string]string {
 			t.Fatalf("fault %s: %s has %q %d times, want once.\nFind the code, and correct the edit. "+
 				"If the fault cannot arise any more, remove it.", e.Fault, e.File, e.Old, n)
 		}
-		switched := strings.ReplaceAll(e.New, "unmended", fmt.Sprintf("(unmendedFault == %q)", e.Fault))
+		switched := strings.ReplaceAll(e.New, "isPlanted", fmt.Sprintf("(plantedFault == %q)", e.Fault))
 		sources[path] = strings.Replace(sources[path], e.Old, switched, 1)
 		dir := filepath.Dir(path)
-		sources[filepath.Join(dir, "unmended.go")] = fmt.Sprintf("package %s\nimport \"os\"\nvar unmendedFault = os.Getenv(%q)\n", filepath.Base(dir), Variable)
+		sources[filepath.Join(dir, "planted_fault.go")] = fmt.Sprintf("package %s\nimport \"os\"\nvar plantedFault = os.Getenv(%q)\n", filepath.Base(dir), Variable)
 	}
 	return sources
 }
