@@ -1,7 +1,6 @@
 package stacktrace
 
 import (
-	"bytes"
 	"fmt"
 	"regexp"
 	"runtime"
@@ -26,9 +25,9 @@ func StopsVirtualClock(g Goroutine, done <-chan struct{}) bool {
 			}
 		}
 		switch state := stateOf(g); {
-		case !bytes.Contains(state, []byte("synctest")), bytes.Contains(state, []byte("durable")):
+		case !strings.Contains(state, "synctest"), strings.Contains(state, "durable"):
 			return false
-		case bytes.Contains(state, []byte("Mutex")):
+		case strings.Contains(state, "Mutex"):
 			locked++
 		}
 	}
@@ -43,16 +42,11 @@ const (
 	lockedLooks = 3
 )
 
-// stateOf returns the state in the stack trace of g, such as "sleep (durable), synctest bubble 1", or nil if g has ended.
-func stateOf(g Goroutine) []byte {
-	for size := 256 << 10; ; size *= 4 {
-		buf := make([]byte, size)
-		if n := runtime.Stack(buf, true); n < size {
-			_, rest, _ := bytes.Cut(buf[:n], fmt.Appendf(nil, "\n%s%d [", header, g))
-			state, _, _ := bytes.Cut(rest, []byte("]"))
-			return state
-		}
-	}
+// stateOf returns the state in the stack trace of g, such as "sleep (durable), synctest bubble 1", or "" if g has ended.
+func stateOf(g Goroutine) string {
+	_, rest, _ := strings.Cut(stackTraces(true), fmt.Sprintf("\n%s%d [", header, g))
+	state, _, _ := strings.Cut(rest, "]")
+	return state
 }
 
 var (
@@ -72,10 +66,9 @@ func bubbleOf(trace string) string {
 func OwnBubble() string { return bubbleOf(stackTraces(false)) }
 
 func stackTraces(all bool) string {
-	for size := 64 << 10; ; size *= 4 {
-		buf := make([]byte, size)
-		if n := runtime.Stack(buf, all); n < size {
-			return string(buf[:n])
+	for size := 256 << 10; ; size *= 4 {
+		if text := read(make([]byte, size), all); len(text) < size {
+			return string(text)
 		}
 	}
 }

@@ -1,4 +1,11 @@
-// Package stacktrace reads stack traces.
+// Package stacktrace has all code of the library that reads stack traces. Released behaviour needs
+// it, because the API has no argument that says who calls. Add no further use.
+//
+//   - Join, Leave and UpdateNode wait for their events, unless an event callback calls them. If Go
+//     changes the text of traces, such a call returns only after inbox.CallersPatience.
+//   - Members waits for a running callback, unless a delegate calls it. That needs no text.
+//   - Under synctest, Members does not wait for a callback that is stuck at a mutex, and a test
+//     cluster waits for the goroutines that are left. With another text, such tests hang or panic.
 package stacktrace
 
 import (
@@ -12,23 +19,18 @@ import (
 
 // Goroutine is the number of a goroutine in stack traces. No two goroutines of a process have the
 // same. 0 means that the runtime did not say.
-//
-// Go has no function for these numbers, so this file reads them from the text of
-// runtime.Stack. A later version of Go may write another text. Therefore callers must work
-// without the numbers too.
 type Goroutine uint64
 
 // Current returns the number of the calling goroutine. It takes some microseconds.
 func Current() Goroutine {
 	var buf [len(header) + 20]byte
-	return idAfter(header, buf[:runtime.Stack(buf[:], false)])
+	return idAfter(header, read(buf[:], false))
 }
 
 // CurrentAndStarter returns the numbers of the calling goroutine and of the one that
 // started it. It takes some microseconds.
 func CurrentAndStarter() (self, starter Goroutine) {
-	buf := make([]byte, 64<<10) // enough for the 100 frames that runtime.Stack prints
-	buf = buf[:runtime.Stack(buf, false)]
+	buf := read(make([]byte, 64<<10), false) // enough for the 100 frames that runtime.Stack prints
 	if i := bytes.LastIndex(buf, []byte(origin)); i >= 0 {
 		starter = idAfter(origin, buf[i:])
 	}
@@ -77,3 +79,5 @@ func CalledByShell() bool {
 	}
 	return false
 }
+
+func read(buf []byte, all bool) []byte { return buf[:runtime.Stack(buf, all)] }
