@@ -16,7 +16,7 @@ func (c Coalescing) on() bool { return c.Longest > 0 && c.Quiet > 0 }
 // period is the time in which events are held back.
 type period struct {
 	ends  time.Time // at the latest
-	timer deadline.Item[any]
+	timer deadline.Item[timerHandler]
 }
 
 // extend begins or prolongs a period, because an event was held.

@@ -102,6 +102,8 @@ func (c *Core) applyLeave(now time.Time, m *member, prune bool) {
 	}
 }
 
+func (m *member) onTimer(c *Core, now time.Time) { c.departureDue(now, m) }
+
 // departureDue ends the departure of m, or sets its timer. A live member is never pruned.
 func (c *Core) departureDue(now time.Time, m *member) {
 	switch d := m.departure; {

@@ -49,7 +49,7 @@ type member struct {
 type departure struct {
 	expires time.Time // then a member that is still there is alive again
 	pruneAt time.Time // from then on it is erased if it has left; zero without a prune
-	timer   deadline.Item[any]
+	timer   deadline.Item[timerHandler]
 }
 
 // Kind is the kind of an event. The values are those of serf.EventType.

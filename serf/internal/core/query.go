@@ -57,7 +57,7 @@ type openQuery struct {
 	id                     QueryID
 	deadline               time.Time
 	pause                  time.Duration
-	look                   int // the number of the next call of queryDue, in tenths of a pause
+	look                   int // the number of the next call of onTimer, in tenths of a pause
 	early                  int // rounds of early reminders so far
 	answers, answersAtLook int
 	lossy                  bool // an answer has followed an early reminder
@@ -65,7 +65,7 @@ type openQuery struct {
 	wantsAck               bool
 	acked                  map[string]bool
 	answered               map[string]bool // has a key for each name that may reply
-	timer                  deadline.Item[any]
+	timer                  deadline.Item[timerHandler]
 }
 
 // SendQuery sends a query to all members, this node included, and sets its LTime and ID. expected
@@ -102,7 +102,7 @@ func (c *Core) EndQuery(id QueryID) {
 	}
 }
 
-func (c *Core) queryDue(now time.Time, a *openQuery) {
+func (a *openQuery) onTimer(c *Core, now time.Time) {
 	if !now.Before(a.deadline) {
 		c.EndQuery(a.id)
 		return

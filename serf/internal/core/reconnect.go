@@ -31,12 +31,12 @@ type Dial struct {
 
 type search struct {
 	reaped    []Contact // the last maxReaped members that were reaped after a failure
-	reconnect deadline.Item[any]
+	reconnect deadline.Item[timerHandler]
 
 	previous  map[string]string // addresses of the snapshot's members that have not been seen yet
 	untried   []string          // their names that this pass has not dialed
 	awaited   map[string]string // the part of previous to which no dial has failed yet
-	rejoin    deadline.Item[any]
+	rejoin    deadline.Item[timerHandler]
 	pause     time.Duration
 	arrivedAt time.Time // when the last join was answered that this node began before joinedAt
 	joinedAt  time.Time // when this node first had another member

@@ -18,7 +18,7 @@ const maxUnheard = 32
 // unheard holds the messages of this node that no other member has sent to it, the oldest first.
 type unheard struct {
 	messages []ownMessage
-	timer    deadline.Item[any]
+	timer    deadline.Item[timerHandler]
 }
 
 type ownMessage struct {
