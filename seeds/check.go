@@ -4,10 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
@@ -36,24 +34,6 @@ func (f *follower) toCheck(missing, own []string) []string {
 		f.checked[address] = time.Now()
 	}
 	return rest
-}
-
-// startChecks checks the addresses in parallel, because each silent one takes TCPTimeout.
-// The caller must call answered, which waits for the checks.
-func (f *follower) startChecks(ctx context.Context, addresses []string) (answered func() []string) {
-	var checks sync.WaitGroup
-	found := make([]string, len(addresses))
-	for i, address := range addresses {
-		checks.Go(func() {
-			if layer.Of(f.list).Joiner.Answers(ctx, address) {
-				found[i] = address
-			}
-		})
-	}
-	return func() []string {
-		checks.Wait()
-		return slices.DeleteFunc(found, func(address string) bool { return address == "" })
-	}
 }
 
 // joinAnswered joins the addresses that have answered a check. A seed that was frozen answers many

@@ -156,14 +156,16 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	for _, address := range batch {
 		f.known[address] = time.Now()
 	}
-	answered := f.startChecks(ctx, f.toCheck(missing, due))
+	toCheck := f.toCheck(missing, due)
+	answered := make(chan []string, 1)
+	go func() { answered <- layer.Of(f.list).Joiner.Answering(ctx, toCheck) }()
 	f.joinBatch(ctx, batch, due[min(len(due), atOnce):])
 	untried := len(due) > atOnce && f.known[due[atOnce]].IsZero()
 	isReady := f.readiness.Update(f.list.NumMembers(), isMember, failure == nil, untried)
 	if isReady {
 		f.declareReady()
 	}
-	if err := f.joinAnswered(ctx, answered()); err != nil {
+	if err := f.joinAnswered(ctx, <-answered); err != nil {
 		return 0, err
 	}
 	pause = usualPause + rand.N(usualPause/2)

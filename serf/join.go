@@ -102,7 +102,7 @@ func (s *Serf) isSeed(addr string) bool {
 	ctx, cancel := context.WithCancel(resolve.On(s.ctx, listConf.Transport))
 	defer cancel()
 	var matches atomic.Bool
-	resolve.Each(seeds, func(_ int, seed string) {
+	resolve.NewSlots().Each(seeds, func(_ int, seed string) {
 		_, found, _ := r.Resolve(ctx, seed)
 		if slices.ContainsFunc(found, func(at netip.AddrPort) bool { return at.String() == addr }) {
 			matches.Store(true)

@@ -10,18 +10,27 @@ import (
 // Parallel is how many host names one caller looks up at a time. Each may need two sockets.
 const Parallel = 32
 
-// Each calls lookUp for all arguments, up to Parallel at a time, and waits for the calls.
-func Each(args []string, lookUp func(i int, arg string)) {
-	var calls sync.WaitGroup
-	slots := make(chan struct{}, Parallel)
+// Slots has a value for each running look-up of a host name.
+type Slots chan struct{}
+
+// NewSlots returns room for Parallel look-ups.
+func NewSlots() Slots { return make(Slots, Parallel) }
+
+// Each calls lookUp for all arguments, and waits for the calls. No IP address waits for a slot.
+func (slots Slots) Each(args []string, lookUp func(i int, arg string)) {
+	var names []int
 	for i, arg := range args {
-		if !IsName(arg) {
+		if IsName(arg) {
+			names = append(names, i)
+		} else {
 			lookUp(i, arg)
-			continue
 		}
+	}
+	var calls sync.WaitGroup
+	for _, i := range names {
 		slots <- struct{}{}
 		calls.Go(func() {
-			lookUp(i, arg)
+			lookUp(i, args[i])
 			<-slots
 		})
 	}
@@ -32,13 +41,13 @@ type slotsKey struct{}
 
 // WithLookupLimit returns a context in which up to Parallel sources from ByLookup run at a time.
 func WithLookupLimit(ctx context.Context) context.Context {
-	return context.WithValue(ctx, slotsKey{}, make(chan struct{}, Parallel))
+	return context.WithValue(ctx, slotsKey{}, NewSlots())
 }
 
 // ByLookup is Independent for a source that asks a name server.
 func ByLookup(source Source) Source {
 	return Independent(func(ctx context.Context) ([]string, error) {
-		if slots, limited := ctx.Value(slotsKey{}).(chan struct{}); limited {
+		if slots, limited := ctx.Value(slotsKey{}).(Slots); limited {
 			select {
 			case slots <- struct{}{}:
 				defer func() { <-slots }()

@@ -2,6 +2,7 @@ package joining
 
 import (
 	"context"
+	"iter"
 	"net/netip"
 	"slices"
 	"sync"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/pushpull"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -88,7 +90,7 @@ type seedChecks struct {
 	skip     map[string]bool
 	delay    time.Duration // between an offer and its first check
 	answered chan swim.Endpoint
-	lookups  chan struct{} // has a value for each running look-up of a host name
+	lookups  resolve.Slots
 	running  sync.WaitGroup
 
 	mu   sync.Mutex // leaf
@@ -104,7 +106,7 @@ func (j *Joiner) newChecks(ctx context.Context, limit int) *seedChecks {
 		cancel:   cancel,
 		limit:    limit,
 		answered: make(chan swim.Endpoint),
-		lookups:  make(chan struct{}, resolve.Parallel),
+		lookups:  resolve.NewSlots(),
 		seen:     map[netip.AddrPort]bool{},
 	}
 }
@@ -117,28 +119,13 @@ func (c *seedChecks) stop() {
 // offer checks the addresses of arguments for Join, unless the work ends soon.
 func (c *seedChecks) offer(args []string) {
 	c.running.Go(func() {
-		if !wait.Sleep(c.ctx, c.delay) {
-			return
-		}
-		var names []string
-		for _, arg := range args {
-			if resolve.IsName(arg) {
-				names = append(names, arg)
-			} else {
-				c.lookUp(arg)
-			}
-		}
-		for _, name := range names {
-			c.lookups <- struct{}{}
-			c.running.Go(func() {
-				c.lookUp(name)
-				<-c.lookups
-			})
+		if wait.Sleep(c.ctx, c.delay) {
+			c.lookups.Each(args, c.lookUp)
 		}
 	})
 }
 
-func (c *seedChecks) lookUp(arg string) {
+func (c *seedChecks) lookUp(_ int, arg string) {
 	if c.ctx.Err() != nil {
 		return
 	}
@@ -180,18 +167,52 @@ func (c *seedChecks) check(to swim.Endpoint, pause time.Duration) {
 	}
 }
 
-// Answers reports whether a node sends its member list from an IP address that LookupSeeds has
-// returned, and has not left. Neither node merges anything. For Status, a failure counts as
-// that of a join.
-func (j *Joiner) Answers(ctx context.Context, address string) bool {
-	found, err := j.resolve(ctx, address)
-	if err != nil || len(found) == 0 {
-		return false
+// answer is the result of a check.
+type answer struct {
+	index int // of the address
+	table *pushpull.Remote
+	err   error
+}
+
+// checkAll reads the tables at all addresses at once, because each silent one takes TCPTimeout.
+// Its goroutines end with the loop, which waits for them.
+func (j *Joiner) checkAll(ctx context.Context, all []swim.Endpoint) iter.Seq[answer] {
+	return func(yield func(answer) bool) {
+		var asks sync.WaitGroup
+		defer asks.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		answers := make(chan answer, len(all))
+		for i, at := range all {
+			asks.Go(func() {
+				table, err := j.pushPull.ReadTable(ctx, at)
+				answers <- answer{i, table, err}
+			})
+		}
+		for range all {
+			if !yield(<-answers) {
+				return
+			}
+		}
 	}
-	to := found[0]
-	remote, err := j.pushPull.ReadTable(ctx, to)
-	if err != nil && ctx.Err() == nil {
-		j.report.Seeds.Tried(to.Addr, &Failure{Address: to.String(), Err: err})
+}
+
+// Answering checks IP addresses from LookupSeeds, and returns those whose node answers and has not
+// left. For Status, a failure counts as that of a join.
+func (j *Joiner) Answering(ctx context.Context, addresses []string) (answering []string) {
+	var all []swim.Endpoint
+	for _, address := range addresses {
+		found, _ := j.resolve(ctx, address) // cannot fail for an IP address
+		all = append(all, found...)
 	}
-	return err == nil && !remote.Sighting(to).HasLeft()
+	for a := range j.checkAll(ctx, all) {
+		to := all[a.index]
+		if a.err != nil && ctx.Err() == nil {
+			j.report.Seeds.Tried(to.Addr, &Failure{Address: to.String(), Err: a.err})
+		}
+		if a.err == nil && !a.table.Sighting(to).HasLeft() {
+			answering = append(answering, addresses[a.index])
+		}
+	}
+	return answering
 }

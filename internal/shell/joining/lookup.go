@@ -22,7 +22,7 @@ func (j *Joiner) LookupSeeds(ctx context.Context, existing []string) (isMember m
 	found := make([][]swim.Endpoint, len(existing))
 	errs := make([]error, len(existing)) // Join reports them
 	resolve.Offer(ctx, slices.DeleteFunc(slices.Clone(existing), resolve.IsName))
-	resolve.Each(existing, func(i int, arg string) {
+	resolve.NewSlots().Each(existing, func(i int, arg string) {
 		if resolve.IsName(arg) {
 			found[i], errs[i] = j.resolve(ctx, arg)
 			resolve.Offer(ctx, joinArguments(found[i]))

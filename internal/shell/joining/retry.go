@@ -1,14 +1,12 @@
 package joining
 
 import (
-	"context"
 	"errors"
 	"iter"
 	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/backport"
@@ -94,33 +92,16 @@ func (j *Joiner) withoutMembers(seed swim.Endpoint, found []swim.Endpoint) (othe
 	return others, members
 }
 
-// worthJoining yields the addresses that answer, and that core.Core.Recognize accepts. It asks all of them
-// at once, because each silent one takes TCPTimeout. Its goroutines end with the loop, which waits for them.
+// worthJoining yields the addresses that answer, and that core.Core.Recognize accepts.
 func (j *Joiner) worthJoining(d swim.Dial, all []swim.Endpoint) iter.Seq[swim.Endpoint] {
 	if len(all) == 1 && !d.Peek && j.inbox.Alone() { // no other member tries the same seed
 		return slices.Values(all)
 	}
-	type answer struct {
-		at    swim.Endpoint
-		table *pushpull.Remote
-		err   error
-	}
 	return func(yield func(swim.Endpoint) bool) {
-		var asks sync.WaitGroup
-		defer asks.Wait()
-		ctx, cancel := context.WithCancel(j.life.Context())
-		defer cancel()
-		answers := make(chan answer, len(all))
-		for _, at := range all {
-			asks.Go(func() {
-				table, err := j.pushPull.ReadTable(ctx, at)
-				answers <- answer{at, table, err}
-			})
-		}
-		for range all {
-			a := <-answers
+		for a := range j.checkAll(j.life.Context(), all) {
+			at := all[a.index]
 			if a.err != nil {
-				j.notFound(d, a.at, a.err)
+				j.notFound(d, at, a.err)
 				continue
 			}
 			var putOff bool
@@ -128,7 +109,7 @@ func (j *Joiner) worthJoining(d swim.Dial, all []swim.Endpoint) iter.Seq[swim.En
 			if putOff {
 				return
 			}
-			if j.pushPull.IsOurs(d, a.at, a.table) && !yield(a.at) {
+			if j.pushPull.IsOurs(d, at, a.table) && !yield(at) {
 				return
 			}
 		}
