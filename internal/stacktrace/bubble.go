@@ -66,7 +66,7 @@ func bubbleOf(trace string) string {
 func OwnBubble() string { return bubbleOf(stackTraces(false)) }
 
 func stackTraces(all bool) string {
-	for size := 256 << 10; ; size *= 4 {
+	for size := 64 << 10; ; size *= 4 {
 		if text := read(make([]byte, size), all); len(text) < size {
 			return string(text)
 		}

@@ -199,7 +199,8 @@ func (j *Joiner) checkAll(ctx context.Context, all []swim.Endpoint) iter.Seq[ans
 
 // Answering checks IP addresses from LookupSeeds, and returns those whose node answers and has not
 // left. For Status, a failure counts as that of a join.
-func (j *Joiner) Answering(ctx context.Context, addresses []string) (answering []string) {
+func (j *Joiner) Answering(ctx context.Context, addresses []string) []string {
+	answering := make([]string, len(addresses))
 	var all []swim.Endpoint
 	for _, address := range addresses {
 		found, _ := j.resolve(ctx, address) // cannot fail for an IP address
@@ -211,8 +212,8 @@ func (j *Joiner) Answering(ctx context.Context, addresses []string) (answering [
 			j.report.Seeds.Tried(to.Addr, &Failure{Address: to.String(), Err: a.err})
 		}
 		if a.err == nil && !a.table.Sighting(to).HasLeft() {
-			answering = append(answering, addresses[a.index])
+			answering[a.index] = addresses[a.index]
 		}
 	}
-	return answering
+	return slices.DeleteFunc(answering, func(address string) bool { return address == "" })
 }

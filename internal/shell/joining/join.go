@@ -89,12 +89,13 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 		c.addAddresses(r.task, r.found)
 	}
 	j.rememberSeeds(existing, outcomes)
-	failures = c.sortedFailures()
+	slices.SortFunc(c.failures, func(a, b joinFailure) int { return slices.Compare(a.order, b.order) })
+	var errs []error
+	for _, f := range c.failures {
+		failures = append(failures, f.Failure)
+		errs = append(errs, &f.Failure)
+	}
 	if len(existing) > 0 { // the first node of a cluster has no address to join
-		errs := make([]error, len(failures))
-		for i := range failures {
-			errs[i] = &failures[i]
-		}
 		j.NoteJoin(errs)
 	}
 	return joined, failures
@@ -268,14 +269,4 @@ func (c *call) fail(task joinTask, err error) {
 	}
 	c.joiner.report.Seeds.Tried(task.to.Addr, &f.Failure)
 	c.failures = append(c.failures, f)
-}
-
-// sortedFailures lists the failures in the order of the arguments.
-func (c *call) sortedFailures() []Failure {
-	slices.SortFunc(c.failures, func(a, b joinFailure) int { return slices.Compare(a.order, b.order) })
-	all := make([]Failure, len(c.failures))
-	for i, f := range c.failures {
-		all[i] = f.Failure
-	}
-	return all
 }

@@ -38,7 +38,7 @@ func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 		return nil, false
 	}
 	others, members := j.withoutMembers(d.To, found)
-	clusterOfOne := !members && len(others) == 0 && driver.Get(j.driver, (*core.Core).IsOnlySeed)
+	clusterOfOne := !members && len(others) == 0 && j.IsOnlySeed()
 	if members || clusterOfOne {
 		j.NoteJoin(nil)
 	}
