@@ -72,6 +72,7 @@ func isPacketLoss(p memberlist.Problem) bool { return p.Code == problem.PacketLo
 // member, by the rules of [Ready].
 func OnReady(ready func()) Option { return func(f *follower) { f.ready = ready } }
 
+// declareReady calls the program from here, because below the shell, Members would not wait for events.
 func (f *follower) declareReady() {
 	first := f.readiness.Declare()
 	if first && f.ready != nil {

@@ -2,14 +2,6 @@ package layer
 
 import "time"
 
-// The node calls a layer through Config.Delegate, if that also has an interface of this file.
-//
-//   - The methods run beside other callbacks, and TakeMessage and EndSilence while a packet is
-//     read. Only Release may wait, or call code of the program.
-//   - They can run before Create has returned the node to the layer.
-//   - The layer must be the outermost Delegate, because a wrapper hides these methods.
-//   - A new method needs a type of this package, so that no program implements it by accident.
-
 // PacketLayer is a Delegate that handles its own user messages as their packets are read. So a slow callback of the
 // program delays no protocol of the layer, and makes it lose no packet.
 type PacketLayer interface {

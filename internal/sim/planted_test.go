@@ -19,7 +19,7 @@ const foundFile = "testdata/found.txt"
 // foundFault is a fault of foundFile. The head of that file describes the format.
 type foundFault struct {
 	name  string
-	rule  string // without the mend: the Result.Rule of each case, or a part of the failure of test
+	rule  string // without the fix: the Result.Rule of each case, or a part of the failure of test
 	test  string // stands in for cases; may be empty
 	edits []plantfault.Edit
 	cases []*Case
@@ -65,7 +65,7 @@ func TestFoundCasesFailWithoutTheirFix(t *testing.T) {
 	}
 }
 
-// provoke runs the cases of f in a program whose mend of f is switched off. It prints for the test that has
+// provoke runs the cases of f in a program whose fix of f is switched off. It prints for the test that has
 // started the program.
 func (f *foundFault) provoke(t *testing.T) {
 	breaksRule := func(r Result) bool { return r.Err != nil && r.Rule == f.rule }

@@ -2,8 +2,8 @@
 // it, because the API has no argument that says who calls. Add no further use.
 //
 //   - Join, Leave and UpdateNode wait for their events, unless an event callback calls them. If Go
-//     changes the text of traces, such a call returns only after inbox.CallersPatience.
-//   - Members waits for a running callback, unless a delegate calls it. That needs no text.
+//     changes the text of traces, such a call returns only after inbox.CallersPatience (10 s).
+//   - Members waits for a running callback, unless a delegate calls it. That reads no text.
 //   - Under synctest, Members does not wait for a callback that is stuck at a mutex, and a test
 //     cluster waits for the goroutines that are left. With another text, such tests hang or panic.
 package stacktrace
@@ -18,7 +18,7 @@ import (
 )
 
 // Goroutine is the number of a goroutine in stack traces. No two goroutines of a process have the
-// same. 0 means that the runtime did not say.
+// same. 0 means that the runtime did not say, and callers must work then too.
 type Goroutine uint64
 
 // Current returns the number of the calling goroutine. It takes some microseconds.

@@ -1,6 +1,9 @@
 package stacktrace
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+)
 
 func TestGoroutinesHaveNumbers(t *testing.T) {
 	self, _ := CurrentAndStarter()
@@ -21,4 +24,17 @@ func TestGoroutinesHaveNumbers(t *testing.T) {
 			t.Errorf("%q: %d, expected %d", text, got, want)
 		}
 	}
+}
+
+func TestBubblesHaveNumbers(t *testing.T) {
+	if bubble := OwnBubble(); bubble != "" {
+		t.Errorf("the test runs in bubble %q", bubble)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		go func() { <-t.Context().Done() }()
+		synctest.Wait()
+		if left := LeftIn(OwnBubble()); len(left) != 1 || !InLibrary(left[0]) {
+			t.Errorf("goroutines in the bubble: %q", left)
+		}
+	})
 }

@@ -5,16 +5,16 @@
 //  3. check.go reads the table at an address, and merges nothing. Such a check comes first if other
 //     seeds are slow, or if many members would join the same one.
 //  4. join.go exchanges tables and user states, with package pushpull. The seed is now a member.
-//  5. readiness.go decides from that, or from a minute without an answer, that the node is ready.
+//  5. readiness.go makes the node ready. It also decides when a lone node is the first member.
 //
 // If the seed does not answer, or is lost later, these retry it:
 //
-//   - The node itself, for each address that Join was given, until Forget. Package heal says when,
-//     and retry.go dials.
-//   - JoinUntil, while the node is alone. It asks its source again after 1 to 30 s.
-//   - seeds.Follow, for as long as it runs: every 2 s while the node is alone, then every 13 to 20 s.
-//   - The agent, every -retry-interval until a seed answers. Then it runs Follow, unless it is
-//     called serf. Such an agent also forgets each address, so the node does not retry.
+//   - The node itself, for each address that Join was given, until Forget, HealTimeout or a refused
+//     merge. Package heal says when, and retry.go dials.
+//   - JoinUntil, while the node is alone, after pauses that grow from about 1 to about 30 s.
+//   - seeds.Follow, for as long as it runs, about every 15 s.
+//   - The agent, through Follow. With -retry-interval it first retries by itself until a seed
+//     answers. Under the name serf it only does that, and makes the node forget each address.
 package joining
 
 import (

@@ -33,7 +33,7 @@ const (
 //
 //	packet.Serve, driver.Run, stream.Serve  loops: from Create to Shutdown
 //	the reloading of keys                   loops: the same, with a KeySource
-//	pushpull's joining.run                  loops: for each argument and address of a Join
+//	joining's call.run                  loops: for each argument and address of a Join
 //	stream's serveStream, each swim.Dial    loops, then workers: for each stream
 //	stream's wireLoop                       wires, then workers: for each open wire
 //	stream's openStream                     workers: while the transport dials

@@ -161,7 +161,7 @@ func (e *Exchanger) noteMerge() {
 	}
 }
 
-// HasMerged reports whether the events of that merge have been delivered.
+// HasMerged reports whether the events of this node's join have been delivered.
 func (e *Exchanger) HasMerged() bool {
 	delivered := e.firstMerge.Load()
 	return delivered != nil && (*delivered)()
