@@ -11,7 +11,6 @@ import (
 
 	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/layer"
-	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/driver"
 	"github.com/swimguard/memberlist/internal/shell/inbox"
@@ -55,7 +54,7 @@ func (p *program) Wants(kind swim.NoticeKind) bool {
 	case swim.NoticeConflict:
 		return p.config.Conflict != nil
 	case swim.NoticePong:
-		_, quick := p.config.Ping.(probelog.Quick)
+		_, quick := p.config.Ping.(layer.Quick)
 		return p.config.Ping != nil && !quick
 	default:
 		return false
@@ -117,7 +116,7 @@ var noticeMethods = [...]string{
 // once, because the program may use their memory again.
 func (p *program) AckPayload(dst []byte) []byte {
 	d := p.config.Ping
-	if _, quick := d.(probelog.Quick); quick {
+	if _, quick := d.(layer.Quick); quick {
 		return append(dst, d.AckPayload()...)
 	} else if d != nil {
 		p.life.Query("AckPayload", 1, time.Now(), func() { dst = append(dst, d.AckPayload()...) })

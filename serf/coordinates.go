@@ -93,7 +93,7 @@ func (s *Serf) GetCachedCoordinate(name string) (coord *coordinate.Coordinate, o
 	return coord, ok
 }
 
-// Quick marks the delegate as a probelog.Quick.
+// Quick marks the delegate as a layer.Quick.
 func (delegate) Quick(probelog.Ended) {}
 
 func (d delegate) AckPayload() []byte { return *d.coordinates.ack.Load() }

@@ -1,6 +1,10 @@
 package layer
 
-import "time"
+import (
+	"time"
+
+	"github.com/swimguard/memberlist/internal/probelog"
+)
 
 // PacketLayer is a Delegate that handles its own user messages as their packets are read. So a slow callback of the
 // program delays no protocol of the layer, and makes it lose no packet.
@@ -27,3 +31,6 @@ type Silence time.Duration
 
 // Tagged is the Delegate of package serf, which owns the metadata even while it has no tags.
 type Tagged interface{ MetaHoldsTags() }
+
+// Quick is a PingDelegate of a layer that never waits. The goroutine that reads packets calls it directly.
+type Quick interface{ Quick(probelog.Ended) }

@@ -2,14 +2,14 @@
 // status. [Of] gives them what the public API lacks. Nested modules must not import this package,
 // because each release would freeze it.
 //
-// The node calls a layer through Config.Delegate, if that also has an interface of this package.
+// The node calls a layer through a delegate that also has an interface of this package.
 // The rules of memberlist.Delegate apply, and these:
 //
 //   - The methods run beside other callbacks, and TakeMessage and EndSilence while a packet is
 //     read. Only Release may wait, or call code of the program.
 //   - They can run before Create has returned the node to the layer.
 //   - The layer must be the outermost Delegate, because a wrapper hides these methods.
-//   - A new method needs a type of this package, so that no program implements it by accident.
+//   - A new method needs an internal type, so that no program implements it by accident.
 package layer
 
 import (

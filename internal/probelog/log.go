@@ -107,14 +107,9 @@ func (l *Log) reach(now time.Time) time.Duration {
 	return now.Sub(l.newest) + time.Duration(l.span)*Tick
 }
 
-// The layers above the library learn of probes in two ways that are not part of its API. Neither costs a timer or a new goroutine.
-
 // Ended is a probe that has just ended. RTT counts only if Result is First.
 type Ended struct {
 	Node   string
 	Result Result
 	RTT    time.Duration
 }
-
-// Quick is a PingDelegate of this module that never waits. The goroutine that reads packets calls it directly.
-type Quick interface{ Quick(Ended) }
