@@ -38,7 +38,7 @@ func (c *Cluster[M]) Kill(name string) {
 	if c.serviceJoins {
 		c.exitThenClose(p)
 	} else {
-		p.transport.Shutdown()
+		p.transport.kill()
 		_, stopGroup := layer.Of(p.list).GroupContext()
 		stopGroup()
 		c.shutDown(p)
@@ -93,7 +93,7 @@ func (c *Cluster[M]) shutDown(p *process[M]) {
 
 // exit does what the end of a process does to its member.
 func (c *Cluster[M]) exit(p *process[M]) {
-	p.transport.Shutdown()
+	p.transport.kill()
 	testprocess.ShutDown(&p.transport.nodes)
 	c.Network.Resume(p.name)
 }

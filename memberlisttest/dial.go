@@ -1,6 +1,7 @@
 package memberlisttest
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"os"
@@ -39,9 +40,15 @@ func (t *Transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	n := t.network
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	out := n.link(t.name, n.names[to])
+	return t.dialNode(context.Background(), n.names[to], to, deadline)
+}
+
+// dialNode dials an address of the node with that name, and counts the attempt. n.mu is held.
+// The caller must signal n.changed when ctx ends.
+func (t *Transport) dialNode(ctx context.Context, name string, to netip.AddrPort, deadline time.Time) (net.Conn, error) {
+	out := t.network.link(t.name, name)
 	out.stats.Dials++
-	c, err := t.dial(out, to, deadline)
+	c, err := t.dial(ctx, out, to, deadline)
 	if err != nil {
 		out.stats.DialsFailed++
 		return nil, t.opError("dial", "tcp", to, err)
@@ -50,14 +57,14 @@ func (t *Transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 }
 
 // dial makes a handshake of one round trip. n.mu is held, except while dial waits.
-func (t *Transport) dial(out *link, to netip.AddrPort, deadline time.Time) (*conn, error) {
+func (t *Transport) dial(ctx context.Context, out *link, to netip.AddrPort, deadline time.Time) (*conn, error) {
 	n := t.network
 	back := n.link(out.to, out.from)
-	if err := t.travel(out, deadline); err != nil {
+	if err := t.travel(ctx, out, deadline); err != nil {
 		return nil, err
 	}
 	c, accepted := t.connect(to)
-	if err := t.travel(back, deadline); err != nil {
+	if err := t.travel(ctx, back, deadline); err != nil {
 		if accepted {
 			c.close(time.Now())
 		}
@@ -71,7 +78,7 @@ func (t *Transport) dial(out *link, to netip.AddrPort, deadline time.Time) (*con
 
 // travel waits until one segment has crossed a link. If the link is blocked or loses the
 // segment, it is sent again later. n.mu is held, except while travel waits.
-func (t *Transport) travel(l *link, deadline time.Time) error {
+func (t *Transport) travel(ctx context.Context, l *link, deadline time.Time) error {
 	n := t.network
 	var due time.Time // zero: not sent, or blocked
 	lost := false     // due is the time of the next attempt, and not of the arrival
@@ -82,6 +89,8 @@ func (t *Transport) travel(l *link, deadline time.Time) error {
 		switch {
 		case t.closed:
 			return net.ErrClosed
+		case ctx.Err() != nil:
+			return ctx.Err()
 		case !deadline.IsZero() && !now.Before(deadline):
 			return os.ErrDeadlineExceeded
 		case blocked:

@@ -38,6 +38,8 @@
 //   - [Transport.Shutdown] is a killed process, and Network.Partition a host that loses
 //     power. Without a Cluster, set Config.Wires to 2, the default with real sockets: otherwise
 //     the others need seconds to notice a killed process.
+//   - [HostOf] gives a service sockets for its own HTTP or gRPC, which these faults hit too.
+//     [Network.DialContext] connects the test to them.
 //   - [Events] records who joined, left and failed. [Network.Stats] counts packets.
 //
 // [TestTransport] is for programs with a memberlist.Transport of their own. It checks that

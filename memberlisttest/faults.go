@@ -92,7 +92,8 @@ func (t *topology) cut(from, to string) bool {
 			}
 		}
 	}
-	return t.groups != nil && t.groups[from] != t.groups[to]
+	betweenNodes := from != outsider && to != outsider
+	return t.groups != nil && betweenNodes && t.groups[from] != t.groups[to]
 }
 
 // streamBlocked reports whether no bytes of streams can pass in this direction.

@@ -54,13 +54,15 @@ type Options struct {
 }
 
 // Network connects nodes in memory. [New] makes one, and [Network.Transport] adds a node.
-// All methods may be called from any goroutine, and none of them blocks.
+// All methods may be called from any goroutine, and only DialContext blocks.
 //
 // A Network that is used inside a testing/synctest bubble must be made in that bubble.
 type Network struct {
 	seed  uint64
 	inbox int
 	tap   func(from, to string, packet []byte)
+
+	outside *Host // of DialContext
 
 	mu       sync.Mutex // never held while waiting
 	topology topology
@@ -69,6 +71,7 @@ type Network struct {
 	names    map[netip.AddrPort]string     // the latest node at each address
 	last     map[string]netip.AddrPort     // the latest address of each name
 	inFaults map[string]bool               // the names that a fault has been set or ended for
+	hosts    map[*Host]bool                // the open ones
 	conns    []*conn                       // open ends of streams, oldest first
 	changed  broadcast                     // the topology or the set of running nodes changed
 	assigned int
@@ -81,7 +84,7 @@ func New(opts Options) *Network {
 	if opts.Inbox <= 0 {
 		opts.Inbox = DefaultInbox
 	}
-	return &Network{
+	n := &Network{
 		seed:     opts.Seed,
 		inbox:    opts.Inbox,
 		tap:      opts.Tap,
@@ -91,7 +94,10 @@ func New(opts Options) *Network {
 		names:    make(map[netip.AddrPort]string),
 		inFaults: make(map[string]bool),
 		last:     make(map[string]netip.AddrPort),
+		hosts:    make(map[*Host]bool),
 	}
+	n.outside = n.newHost(outsider, outsiderIP)
+	return n
 }
 
 // Transport adds a node and returns its transport, for the Transport field of the node's
@@ -184,7 +190,7 @@ func (n *Network) unusedAddr() netip.AddrPort {
 	}
 }
 
-// Close shuts down the transports of all nodes, and of all nodes that are added later.
+// Close shuts down the transports and hosts of all nodes, and of all nodes that are added later.
 // Calls that are blocked in a stream or in dialing return an error. After Close the
 // network has no timers and no goroutines. Close does not shut down a Memberlist; call
 // its Shutdown too. Close may be called more than once.
@@ -192,6 +198,9 @@ func (n *Network) Close() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.closed = true
+	for h := range n.hosts {
+		h.shut(time.Now())
+	}
 	for _, t := range n.live {
 		t.shut(time.Now())
 	}

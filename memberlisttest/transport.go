@@ -31,6 +31,7 @@ type Transport struct {
 	armed  time.Time   // when the timer fires; zero: it is not running
 	inbox  []parcel    // packets that arrived while the node was paused
 	outbox []parcel    // packets that were written while the node was paused
+	host   *Host       // nil until needed
 	closed bool
 }
 

@@ -1,0 +1,138 @@
+package memberlisttest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/swimguard/memberlist"
+)
+
+// outsider is the name of the client of Network.DialContext. No member of a Cluster can have it.
+const outsider = "/outside"
+
+var outsiderIP = netip.MustParseAddr("192.0.2.1")
+
+// connectTimeout is when Linux gives up a connection attempt that gets no answer.
+const connectTimeout = 127 * time.Second
+
+// Host has the TCP sockets of one member, for the service's own protocol, such as HTTP or gRPC.
+// Partitions, pauses and the other faults of the member hit these connections too. A Host has
+// the member's IP address, and no loopback address. Any goroutine may use it.
+//
+// The sockets outlive Memberlist.Shutdown, so that a service can drain. They close at
+// [Cluster.Kill], at the end of [Cluster.Stop], and at [Network.Close]. After [Cluster.Restart],
+// the member has a new Host with the same address.
+type Host struct {
+	sockets   *Transport  // owns the dialed and the accepted connections, and has no port
+	listeners []*listener // the open ones; Network.mu guards it
+}
+
+// HostOf returns the Host of the member that has this Config. Call it in the constructor that you
+// pass to a [Cluster]. It panics unless conf.Transport is a *[Transport], or embeds one.
+func HostOf(conf *memberlist.Config) *Host {
+	t, ok := conf.Transport.(interface{ ownHost() *Host })
+	if !ok {
+		panic(fmt.Sprintf("memberlisttest: HostOf needs a Config whose Transport is from a Network, not %T", conf.Transport))
+	}
+	return t.ownHost()
+}
+
+func (t *Transport) ownHost() *Host {
+	t.network.mu.Lock()
+	defer t.network.mu.Unlock()
+	if t.host == nil {
+		t.host = t.network.newHost(t.name, t.addr.Addr())
+	}
+	return t.host
+}
+
+// newHost needs n.mu.
+func (n *Network) newHost(name string, ip netip.Addr) *Host {
+	h := &Host{sockets: &Transport{network: n, name: name, addr: netip.AddrPortFrom(ip, 0), closed: n.closed}}
+	n.hosts[h] = true
+	return h
+}
+
+// DialContext is net.Dialer.DialContext for TCP, and fits http.Transport. The host in address is
+// an IP address or the name of a member, as in "n2:8080". For gRPC, use a target such as
+// "passthrough:///n2:8080", and call DialContext in the function of grpc.WithContextDialer.
+//
+// The error is a *net.OpError. It wraps syscall.ECONNREFUSED if the port is closed, a *net.DNSError
+// if the name is unknown, and net.ErrClosed if this member has ended. During a partition or a
+// pause, DialContext fails with the error of ctx, or times out after about two minutes.
+func (h *Host) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	n := h.sockets.network
+	stop := context.AfterFunc(ctx, func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.changed.signal()
+	})
+	defer stop()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	to, err := h.resolve(network, address)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
+	// A port that was never open has the faults of its member too.
+	name := cmp.Or(n.names[to], n.names[netip.AddrPortFrom(to.Addr(), Port)])
+	return h.sockets.dialNode(ctx, name, to, time.Now().Add(connectTimeout))
+}
+
+// DialContext is [Host.DialContext] for a client outside the cluster, such as the test itself.
+// That client reaches all sides of a [Network.Partition], so that it sees how each one answers.
+// Pauses hit it, and so do [Network.SetFaults] and the faults of links to [Any].
+func (n *Network) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	return n.outside.DialContext(ctx, network, address)
+}
+
+// resolve reads the arguments of DialContext and Listen. An empty or unspecified host stands for
+// h itself. Network.mu is held.
+func (h *Host) resolve(network, address string) (netip.AddrPort, error) {
+	if !slices.Contains([]string{"tcp", "tcp4", "tcp6"}, network) {
+		return netip.AddrPort{}, net.UnknownNetworkError(network)
+	}
+	host, portText, err := net.SplitHostPort(address)
+	if err != nil {
+		return netip.AddrPort{}, err
+	}
+	port, err := strconv.ParseUint(cmp.Or(portText, "0"), 10, 16)
+	if err != nil {
+		return netip.AddrPort{}, &net.AddrError{Err: "invalid port", Addr: portText}
+	}
+	ip, err := netip.ParseAddr(host)
+	switch {
+	case host == "", ip.IsUnspecified():
+		ip = h.sockets.addr.Addr()
+	case err != nil:
+		ip = h.sockets.network.last[host].Addr()
+	}
+	if !ip.IsValid() {
+		return netip.AddrPort{}, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+	}
+	return netip.AddrPortFrom(ip.Unmap(), uint16(port)), nil
+}
+
+// kill closes all sockets of the process that has this transport.
+func (t *Transport) kill() {
+	h := t.ownHost()
+	t.network.mu.Lock()
+	defer t.network.mu.Unlock()
+	t.shut(time.Now())
+	h.shut(time.Now())
+}
+
+// shut needs Network.mu.
+func (h *Host) shut(now time.Time) {
+	for _, l := range slices.Clone(h.listeners) {
+		l.shut(now)
+	}
+	h.sockets.shut(now)
+	delete(h.sockets.network.hosts, h)
+}
