@@ -17,6 +17,7 @@ const maxEntries, maxValue, forwardTimeout = 10_000, 64 << 10, time.Second
 type cache struct {
 	self    string                  // the HTTP address of this replica
 	ownerOf func(key string) string // that of a key's owner
+	peers   http.RoundTripper       // connects to the other replicas
 
 	mu     sync.Mutex
 	values map[string][]byte
@@ -29,7 +30,9 @@ func (c *cache) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), forwardTimeout)
 		defer cancel()
 		r.Header.Set("Cache-Forwarded", c.self)
-		httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: owner}).ServeHTTP(w, r.WithContext(ctx))
+		proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: owner})
+		proxy.Transport = c.peers
+		proxy.ServeHTTP(w, r.WithContext(ctx))
 		return
 	}
 	w.Header().Set("Cache-Owner", c.self)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net"
@@ -18,44 +17,28 @@ import (
 	"github.com/swimguard/memberlist/ring"
 )
 
-// listener lets an http.Server accept the streams of a node in memory.
-type listener struct {
-	node   *memberlisttest.Transport
-	closed chan struct{}
-}
-
-func (l listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.node.AddrPort()) }
-func (l listener) Close() error   { close(l.closed); return nil }
-
-func (l listener) Accept() (net.Conn, error) {
-	select {
-	case conn := <-l.node.StreamCh():
-		return conn, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
 // With these two methods, a memberlisttest.Cluster can run replicas.
 func (r *replica) Memberlist() *memberlist.Memberlist { return r.list }
 func (r *replica) Close() error                       { return r.stop() }
 
+// startInMemory starts a replica whose HTTP has the faults of its member.
+func startInMemory(t *testing.T, conf *memberlist.Config, seeds ...string) (*replica, error) {
+	host := memberlisttest.HostOf(conf)
+	peers := &http.Transport{DisableKeepAlives: true, DialContext: host.DialContext}
+	return start(t.Context(), conf, strings.Join(seeds, ","), must(host.Listen("tcp", ":8080")), peers)
+}
+
 func TestNoRequestFailsInARollingRestart(t *testing.T) {
-	defer func(real http.RoundTripper) { http.DefaultTransport = real }(http.DefaultTransport)
 	synctest.Test(t, func(t *testing.T) {
-		var c *memberlisttest.Cluster[*replica]
-		c = memberlisttest.NewClusterWithSeeds(t, 0, func(conf *memberlist.Config, seeds []string) (*replica, error) {
+		c := memberlisttest.NewClusterWithSeeds(t, 4, func(conf *memberlist.Config, seeds []string) (*replica, error) {
 			conf.Label = "shop"
-			return start(t.Context(), conf, strings.Join(seeds, ","), listener{c.Network.Transport(conf.Name + "-http"), make(chan struct{})})
+			return startInMemory(t, conf, seeds...)
 		})
 		c.Network.SetFaults(memberlisttest.Faults{Latency: time.Millisecond})
-		replicas := []*replica{c.Add("a"), c.Add("b"), c.Add("c"), c.Add("d")}
-		client := c.Network.Transport("client")
-		http.DefaultTransport = &http.Transport{DisableKeepAlives: true, DialContext: func(_ context.Context, _, addr string) (net.Conn, error) {
-			return client.DialTimeout(addr, time.Second)
-		}}
+		replicas := c.Members()
+		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: c.Network.DialContext}}
 		put := func(key any) {
-			if status, body := request(replicas[0], "PUT", fmt.Sprint("/cache/", key), "ripe"); status != http.StatusOK {
+			if status, body := request(client, replicas[0], "PUT", fmt.Sprint("/cache/", key), "ripe"); status != http.StatusOK {
 				t.Errorf("%v: status %d: %s", key, status, body)
 			}
 		}
@@ -77,15 +60,15 @@ func TestNoRequestFailsInARollingRestart(t *testing.T) {
 		}
 		put("pears")
 		for _, r := range c.Members() {
-			if status, body := request(r, "GET", "/cache/pears", ""); body != "ripe" {
+			if status, body := request(client, r, "GET", "/cache/pears", ""); body != "ripe" {
 				t.Errorf("%v: status %d: %s", r.list, status, body)
 			}
 		}
 	})
 }
 
-func request(r *replica, method, path, body string) (status int, answer string) {
-	resp := must(http.DefaultClient.Do(must(http.NewRequest(method, "http://"+string(r.list.LocalNode().Meta)+path, strings.NewReader(body)))))
+func request(client *http.Client, r *replica, method, path, body string) (status int, answer string) {
+	resp := must(client.Do(must(http.NewRequest(method, "http://"+string(r.list.LocalNode().Meta)+path, strings.NewReader(body)))))
 	defer resp.Body.Close()
 	return resp.StatusCode, string(must(io.ReadAll(resp.Body)))
 }
@@ -117,7 +100,7 @@ func TestReplicaIsReadyWhenItHasJoined(t *testing.T) {
 		launch := func(name string) *replica {
 			conf, _, _ := parse([]string{"-name", name})
 			conf.Transport = network.Transport(name)
-			return must(start(t.Context(), conf, "10.0.0.3", listener{network.Transport(name + "-http"), make(chan struct{})}))
+			return must(startInMemory(t, conf, "10.0.0.2"))
 		}
 		expect := func(r *replica, want int) {
 			t.Helper()
@@ -140,7 +123,7 @@ func TestReplicaIsReadyWhenItHasJoined(t *testing.T) {
 
 func TestReplicaHasNoDelegateToPoll(t *testing.T) {
 	conf, _, _ := parse([]string{"-port=0"})
-	r := must(start(t.Context(), conf, "", must(net.Listen("tcp", "127.0.0.1:0"))))
+	r := must(start(t.Context(), conf, "", must(net.Listen("tcp", "127.0.0.1:0")), http.DefaultTransport))
 	defer r.stop()
 	if conf.Delegate != nil || len(r.list.LocalNode().Meta) == 0 {
 		t.Errorf("the Delegate is %v, and the metadata %q", conf.Delegate, r.list.LocalNode().Meta)

@@ -32,7 +32,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	r, err := start(ctx, conf, join, listener)
+	r, err := start(ctx, conf, join, listener, http.DefaultTransport)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -68,7 +68,7 @@ type replica struct {
 	server *http.Server
 }
 
-func start(ctx context.Context, conf *memberlist.Config, join string, listener net.Listener) (*replica, error) {
+func start(ctx context.Context, conf *memberlist.Config, join string, listener net.Listener, peers http.RoundTripper) (*replica, error) {
 	source, err := seeds.Parse(join)
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func start(ctx context.Context, conf *memberlist.Config, join string, listener n
 	if err != nil {
 		return nil, err
 	}
-	c, mux := shard(ctx, list), http.NewServeMux()
+	c, mux := shard(ctx, list, peers), http.NewServeMux()
 	r := &replica{list: list, server: &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 8 << 10}}
 	go seeds.Follow(ctx, list, source)
 
@@ -91,9 +91,9 @@ func start(ctx context.Context, conf *memberlist.Config, join string, listener n
 }
 
 // shard returns a cache that shares the keys with the members that serve HTTP.
-func shard(ctx context.Context, list *memberlist.Memberlist) *cache {
+func shard(ctx context.Context, list *memberlist.Memberlist, peers http.RoundTripper) *cache {
 	shards := ring.New(list, ring.Options{Filter: func(n *memberlist.Node) bool { return len(n.Meta) > 0 }})
-	c := &cache{self: string(list.LocalNode().Meta)}
+	c := &cache{self: string(list.LocalNode().Meta), peers: peers}
 	c.ownerOf = func(key string) string {
 		if owner := shards.Owner(key); owner != nil {
 			return string(owner.Meta)

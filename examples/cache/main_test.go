@@ -31,7 +31,7 @@ func TestArgumentsAndProbesOfTheManifest(t *testing.T) {
 		args = append(args, pod.Replace(m[1]))
 	}
 	conf, join, httpAddr := parse(args)
-	r := must(start(t.Context(), conf, join, must(net.Listen("tcp", httpAddr))))
+	r := must(start(t.Context(), conf, join, must(net.Listen("tcp", httpAddr)), http.DefaultTransport))
 	defer r.stop()
 	if name := r.list.LocalNode().Name; name != "shop-1" {
 		t.Errorf("the replica is called %s", name)
@@ -39,7 +39,7 @@ func TestArgumentsAndProbesOfTheManifest(t *testing.T) {
 	check := func(probe string, want int) {
 		t.Helper()
 		path := regexp.MustCompile(probe + `Probe:\s+httpGet: {path: (\S+),`).FindStringSubmatch(manifest)[1]
-		if got, body := request(r, "GET", path, ""); got != want {
+		if got, body := request(http.DefaultClient, r, "GET", path, ""); got != want {
 			t.Errorf("%s: status %d, want %d: %s", probe, got, want, body)
 		}
 	}
