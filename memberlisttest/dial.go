@@ -1,6 +1,7 @@
 package memberlisttest
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
@@ -123,8 +124,8 @@ func (t *Transport) connect(to netip.AddrPort) (*conn, bool) {
 	n.ports++
 	local := net.TCPAddrFromAddrPort(netip.AddrPortFrom(t.addr.Addr(), port))
 	remote := net.TCPAddrFromAddrPort(to)
-	out := &pipe{network: n, link: n.link(t.name, server.name)}
-	back := &pipe{network: n, link: n.link(server.name, t.name)}
+	out := &pipe{network: n, link: n.link(t.name, server.name), window: cmp.Or(t.window, streamWindow)}
+	back := &pipe{network: n, link: n.link(server.name, t.name), window: cmp.Or(t.window, streamWindow)}
 	near := &conn{network: n, owner: t, local: local, remote: remote, in: back, out: out}
 	far := &conn{network: n, owner: server, local: remote, remote: local, in: out, out: back}
 	select {

@@ -21,13 +21,17 @@ var outsiderIP = netip.MustParseAddr("192.0.2.1")
 // connectTimeout is when Linux gives up a connection attempt that gets no answer.
 const connectTimeout = 127 * time.Second
 
+// hostWindow is above the flow control of HTTP/2. Package net/http holds a mutex while it writes
+// a frame, so a write that waits can stop virtual time.
+const hostWindow = 8 << 20
+
 // Host has the TCP sockets of one member, for the service's own protocol, such as HTTP or gRPC.
 // Partitions, pauses and the other faults of the member hit these connections too. A Host has
-// the member's IP address, and no loopback address. Any goroutine may use it.
+// the member's IP address, no loopback address, and no TCP keep-alive. Any goroutine may use it.
 //
 // The sockets outlive Memberlist.Shutdown, so that a service can drain. They close at
 // [Cluster.Kill], at the end of [Cluster.Stop], and at [Network.Close]. After [Cluster.Restart],
-// the member has a new Host with the same address.
+// the member has a new Host with the same address. Without a Cluster, close the listeners yourself.
 type Host struct {
 	sockets   *Transport  // owns the dialed and the accepted connections, and has no port
 	listeners []*listener // the open ones; Network.mu guards it
@@ -38,7 +42,7 @@ type Host struct {
 func HostOf(conf *memberlist.Config) *Host {
 	t, ok := conf.Transport.(interface{ ownHost() *Host })
 	if !ok {
-		panic(fmt.Sprintf("memberlisttest: HostOf needs a Config whose Transport is from a Network, not %T", conf.Transport))
+		panic(fmt.Sprintf("memberlisttest: HostOf needs the Transport of a Network, not %T; call it before you wrap that", conf.Transport))
 	}
 	return t.ownHost()
 }
@@ -54,7 +58,7 @@ func (t *Transport) ownHost() *Host {
 
 // newHost needs n.mu.
 func (n *Network) newHost(name string, ip netip.Addr) *Host {
-	h := &Host{sockets: &Transport{network: n, name: name, addr: netip.AddrPortFrom(ip, 0), closed: n.closed}}
+	h := &Host{sockets: &Transport{network: n, name: name, addr: netip.AddrPortFrom(ip, 0), window: hostWindow, closed: n.closed}}
 	n.hosts[h] = true
 	return h
 }

@@ -166,3 +166,25 @@ func TestPortsOfAHost(t *testing.T) {
 		expect("Listen after a kill", err, net.ErrClosed)
 	})
 }
+
+func TestWritesWaitForAFullBufferOrAKilledPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := memberlisttest.NewCluster(t, 1, func(conf *memberlist.Config) { memberlisttest.HostOf(conf).Listen("tcp", ":80") })
+		c.Network.SetFaults(memberlisttest.Faults{Latency: time.Second})
+		conn, err := c.Network.DialContext(t.Context(), "tcp", "n1:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		data := make([]byte, 9<<20)
+		conn.SetDeadline(time.Now().Add(time.Minute))
+		const http2Window = 4 << 20
+		if n, err := conn.Write(data); n <= http2Window || !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("to a peer that does not read: %d bytes, %v", n, err)
+		}
+		conn.SetDeadline(time.Now().Add(time.Minute))
+		c.Kill("n1")
+		if n, err := conn.Write(data); !errors.Is(err, syscall.EPIPE) {
+			t.Errorf("to a killed peer: %d bytes, %v", n, err)
+		}
+	})
+}

@@ -15,6 +15,8 @@ type pipe struct {
 	flight  []segment    // written and not yet arrived, in order
 	arrived bytes.Buffer // arrived and not yet read
 	waiting int          // bytes in flight and arrived
+	window  int          // the limit of waiting
+	lost    int          // bytes written since the reading end has closed
 	lastDue time.Time    // when the last segment of flight arrives
 	loss    float64      // the StreamLoss with which flight was sent
 	held    bool         // the link is blocked: flight does not move
@@ -33,6 +35,7 @@ type segment struct {
 // send adds a segment. Network.mu is held.
 func (p *pipe) send(now time.Time, s segment) {
 	if p.dead {
+		p.lost += len(s.data)
 		return
 	}
 	p.settle(now)
@@ -141,7 +144,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	}
 }
 
-// Write waits while streamWindow bytes are not yet read, until the deadline. Bytes for an
+// Write waits while a window of bytes is not yet read, until the deadline. Bytes for an
 // end that has been closed are lost. Write returns an error when this end knows that the
 // other is closed.
 func (c *conn) Write(b []byte) (int, error) {
@@ -162,9 +165,13 @@ func (c *conn) Write(b []byte) (int, error) {
 		case written == len(b):
 			return written, nil
 		}
+		if c.out.lost >= hostWindow { // an endless writer must let time pass until the close arrives
+			n.await(&c.in.changed, earliest(c.writeDeadline, c.in.next()))
+			continue
+		}
 		size := min(len(b)-written, maxSegment)
 		if !c.out.dead {
-			size = min(size, streamWindow-c.out.waiting)
+			size = min(size, c.out.window-c.out.waiting)
 		}
 		if size > 0 {
 			c.out.send(now, segment{data: bytes.Clone(b[written : written+size])})

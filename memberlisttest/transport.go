@@ -22,6 +22,7 @@ type Transport struct {
 	network *Network
 	name    string
 	addr    netip.AddrPort
+	window  int // of the streams that it dials; 0 means streamWindow
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 
