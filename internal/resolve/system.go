@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"sync"
 	"time"
 )
 
@@ -125,6 +126,7 @@ func closeOnCancel(dial dialFunc) dialFunc {
 		if err != nil {
 			return nil, err
 		}
+		conn = closingOnce(conn)
 		context.AfterFunc(ctx, func() {
 			if errors.Is(ctx.Err(), context.Canceled) { // a deadline must be reported as a timeout
 				conn.Close()
@@ -133,6 +135,32 @@ func closeOnCancel(dial dialFunc) dialFunc {
 		return conn, nil
 	}
 }
+
+// closingOnce passes on only the first Close, which may be all that a program's connection allows.
+// A net.PacketConn remains one, because that is how package net tells UDP from TCP.
+func closingOnce(conn net.Conn) net.Conn {
+	once := &onceConn{Conn: conn, close: sync.OnceValue(conn.Close)}
+	if packets, ok := conn.(net.PacketConn); ok {
+		return oncePacketConn{once, packets}
+	}
+	return once
+}
+
+type onceConn struct {
+	net.Conn
+	close func() error
+}
+
+func (c *onceConn) Close() error { return c.close() }
+
+type oncePacketConn struct {
+	net.Conn
+	packets net.PacketConn
+}
+
+func (c oncePacketConn) ReadFrom(b []byte) (int, net.Addr, error) { return c.packets.ReadFrom(b) }
+
+func (c oncePacketConn) WriteTo(b []byte, to net.Addr) (int, error) { return c.packets.WriteTo(b, to) }
 
 // PrepareForBubbles makes package net create the channels that all look-ups share. Otherwise they
 // would belong to the bubble of the first look-up. PrepareForBubbles asks no name server.

@@ -3,6 +3,7 @@ package resolve
 import (
 	"context"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,5 +32,50 @@ func TestSlowFailureOfLibcIsATimeout(t *testing.T) {
 				t.Errorf("%s: TimedOut is %v", name, got)
 			}
 		})
+	}
+}
+
+type countedConn struct {
+	net.Conn
+	closes atomic.Int32
+}
+
+func (c *countedConn) Close() error {
+	c.closes.Add(1)
+	return nil
+}
+
+func dialTo(conn net.Conn) dialFunc {
+	return func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+}
+
+func TestConnectionToANameServerIsClosedOnce(t *testing.T) {
+	for _, steps := range [][]string{{"close", "cancel"}, {"cancel", "close"}} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			var inner countedConn
+			conn, _ := closeOnCancel(dialTo(&inner))(ctx, "udp", "")
+			for _, step := range steps {
+				if step == "close" {
+					conn.Close()
+				} else {
+					cancel()
+				}
+				synctest.Wait()
+				if got := inner.closes.Load(); got != 1 {
+					t.Errorf("%v: %d calls of Close after %s", steps, got, step)
+				}
+			}
+		})
+	}
+}
+
+func TestConnectionToANameServerKeepsItsKind(t *testing.T) {
+	for inner, want := range map[net.Conn]bool{new(net.UDPConn): true, new(net.TCPConn): false} {
+		conn, _ := closeOnCancel(dialTo(inner))(t.Context(), "udp", "")
+		if _, got := conn.(net.PacketConn); got != want {
+			t.Errorf("%T is a PacketConn: %v", inner, got)
+		}
 	}
 }
