@@ -1,12 +1,13 @@
 package status_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
-	"net/http/httptest"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/status"
@@ -23,14 +24,19 @@ func Example() {
 	defer list.Shutdown()
 
 	page := status.New(list, status.Options{Title: "shop"})
-	defer page.Close()
 	mux := http.NewServeMux()
 	mux.Handle("/memberlist/", page)
-	server := httptest.NewServer(mux) // in a program: http.ListenAndServe("127.0.0.1:8080", mux)
-	defer server.Close()
+	server := &http.Server{Handler: mux}
+	server.RegisterOnShutdown(page.Close) // or Shutdown waits for clients such as "memberlist watch"
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		log.Fatal(err)
+	}
+	go server.Serve(listener)
+	defer server.Shutdown(context.Background())
 
 	// A browser opens /memberlist/. A program can read the same JSON as the page.
-	answer, err := http.Get(server.URL + "/memberlist/v1/members")
+	answer, err := http.Get("http://" + listener.Addr().String() + "/memberlist/v1/members")
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -1,8 +1,8 @@
 // Package status serves what a member knows about its cluster over HTTP: a page for people, and JSON for programs.
 //
 //	page := status.New(list, status.Options{})
-//	defer page.Close()
 //	mux.Handle("/memberlist/", page)
+//	server.RegisterOnShutdown(page.Close) // server is the http.Server of mux
 //
 // The page names what is broken, and shows the latency and the loss between all members. The numbers come from the
 // probes that the members make anyway. This node fetches them only while a client reads the map: see [MapMode].
@@ -170,6 +170,8 @@ func New(list *memberlist.Memberlist, o Options) *Server {
 func (s *Server) Handle(pattern string, h http.Handler) { s.mux.Handle(pattern, h) }
 
 // Close ends the event streams of all clients, and waits for the Server's goroutines. The member runs on.
+// Pass Close to [http.Server.RegisterOnShutdown], or that server's Shutdown waits for those streams.
+// It may be called more than once.
 func (s *Server) Close() {
 	s.cancel()
 	s.loops.Wait()

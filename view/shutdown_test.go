@@ -15,11 +15,13 @@ import (
 	"github.com/swimguard/memberlist/broadcast"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/status"
 	"github.com/swimguard/memberlist/view"
 )
 
 // shutdown is the order of docs/guide.md, which quotes it.
-func shutdown(list *memberlist.Memberlist, group *view.Group, server *http.Server, bus *broadcast.Bus) error {
+func shutdown(list *memberlist.Memberlist, group *view.Group, server *http.Server, page *status.Server, bus *broadcast.Bus) error {
+	server.RegisterOnShutdown(page.Close) // or step 4 waits for clients such as "memberlist watch"
 	within := func(limit time.Duration, step func(context.Context) error) error {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
@@ -40,6 +42,7 @@ type service struct {
 	bus      *broadcast.Bus
 	group    *view.Group
 	server   *http.Server
+	page     *status.Server
 	listener *testkit.Pipes
 	leads    atomic.Bool
 	received atomic.Int64
@@ -74,25 +77,32 @@ func startService(t *testing.T, network *memberlisttest.Network, name string) *s
 		s.jobEnded.Store(context.Cause(ctx))
 		return nil
 	})
-	s.server = &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	s.page = status.New(list, status.Options{})
+	mux := http.NewServeMux()
+	mux.Handle("/memberlist/", s.page)
+	mux.HandleFunc("/work", func(w http.ResponseWriter, _ *http.Request) {
 		time.Sleep(3 * time.Second)
 		if err := s.bus.Send([]byte("changed")); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
-	})}
+	})
+	s.server = &http.Server{Handler: mux}
 	go s.server.Serve(s.listener)
 	t.Cleanup(func() { s.server.Close() })
 	return s
 }
 
-// request returns the status of one request, or 0.
-func (s *service) request() int {
+// request reads one answer to its end, and returns its status, or 0.
+func (s *service) request(path string) int {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: s.listener.Dial}}
-	answer, err := client.Get("http://service/")
+	answer, err := client.Get("http://localhost" + path)
 	if err != nil {
 		return 0
 	}
-	answer.Body.Close()
+	defer answer.Body.Close()
+	if _, err := io.Copy(io.Discard, answer.Body); err != nil {
+		return 0
+	}
 	return answer.StatusCode
 }
 
@@ -109,13 +119,18 @@ func TestShutdownOfTheGuideLosesNothing(t *testing.T) {
 		leader := all[name]
 		delete(all, name)
 
-		status := make(chan int)
-		go func() { status <- leader.request() }()
+		work := make(chan int)
+		go func() { work <- leader.request("/work") }()
+		events := make(chan int)
+		go func() { events <- leader.request("/memberlist/v1/events") }()
 		synctest.Wait()
-		if err := shutdown(leader.bus.Memberlist(), leader.group, leader.server, leader.bus); err != nil {
+		if err := shutdown(leader.bus.Memberlist(), leader.group, leader.server, leader.page, leader.bus); err != nil {
 			t.Error(err)
 		}
-		if got := <-status; got != http.StatusOK {
+		if got := <-events; got != http.StatusOK {
+			t.Errorf("the stream of events has the status %d", got)
+		}
+		if got := <-work; got != http.StatusOK {
 			t.Errorf("the request in flight has the status %d", got)
 		}
 		if cause := leader.jobEnded.Load(); cause != view.ErrHandover {
