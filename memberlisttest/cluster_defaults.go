@@ -3,7 +3,9 @@ package memberlisttest
 import (
 	"go/build"
 	"os"
+	"runtime/debug"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/swimguard/memberlist"
@@ -30,12 +32,28 @@ var packageDir, _ = os.Getwd()
 // usesDropIn reports whether the package under test gets its Config from a drop-in module. A
 // program that has changed its own imports can contain one too, for the sake of a dependency.
 var usesDropIn = sync.OnceValue(func() bool {
-	return testprocess.DropInLinked.Load() && !hasChangedImports(packageDir)
+	info, _ := debug.ReadBuildInfo()
+	return testprocess.DropInLinked.Load() && !hasChangedImports(packageDir, buildTags(info)...)
 })
 
+// buildTags returns the values of the flag -tags in info, which may be nil.
+func buildTags(info *debug.BuildInfo) []string {
+	if info == nil {
+		return nil
+	}
+	for _, setting := range info.Settings {
+		if setting.Key == "-tags" {
+			return strings.Split(setting.Value, ",")
+		}
+	}
+	return nil
+}
+
 // hasChangedImports reports whether the package in dir imports this library only by its own paths.
-func hasChangedImports(dir string) bool {
-	pkg, _ := build.ImportDir(dir, 0) // without its source, a package has no imports
+func hasChangedImports(dir string, tags ...string) bool {
+	source := build.Default
+	source.BuildTags = tags
+	pkg, _ := source.ImportDir(dir, 0) // without its source, a package has no imports
 	changed := false
 	for _, path := range slices.Concat(pkg.Imports, pkg.TestImports, pkg.XTestImports) {
 		switch path {

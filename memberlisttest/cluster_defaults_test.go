@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"testing"
 )
 
@@ -27,5 +28,22 @@ func TestImportsChooseTheDefaults(t *testing.T) {
 		if got := hasChangedImports(dir); got != tt.changed {
 			t.Errorf("%+v: got %v", tt, got)
 		}
+	}
+}
+
+func TestBuildTagsChooseTheImports(t *testing.T) {
+	dir := t.TempDir()
+	source := fmt.Appendf(nil, "//go:build integration\n\npackage p\nimport _ %q\n", module)
+	if err := os.WriteFile(filepath.Join(dir, "p_test.go"), source, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for tags, want := range map[string]bool{"integration": true, "slow,integration": true, "slow": false} {
+		info := &debug.BuildInfo{Settings: []debug.BuildSetting{{Key: "-tags", Value: tags}}}
+		if got := hasChangedImports(dir, buildTags(info)...); got != want {
+			t.Errorf("-tags %s: got %v", tags, got)
+		}
+	}
+	if hasChangedImports(dir, buildTags(nil)...) {
+		t.Error("the file counts without its tag")
 	}
 }
