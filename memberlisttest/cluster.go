@@ -44,6 +44,7 @@ type process[M any] struct {
 	transport *Transport
 	list      *memberlist.Memberlist
 	closed    <-chan struct{} // the service's closers have returned; nil until they are called
+	stopped   bool            // Stop was called while the member ran
 
 	created       <-chan struct{} // the constructor has ended, and the following fields are set
 	member        M
@@ -57,7 +58,8 @@ type process[M any] struct {
 // Each start of a member gets a new memberlist.DefaultLANConfig, with Name and Transport set, with the fast crash
 // detection of real sockets, and with a log without DEBUG lines that goes to the test unless you choose another.
 // In a program that replaces HashiCorp's modules, the Config has the defaults of the drop-in modules,
-// unless the package under test imports this library only by its own paths.
+// unless the package under test imports this library only by its own paths. The cluster reads
+// those imports from the Go files in the working directory.
 // configure, which may be nil, can change all but Name and Transport.
 //
 // Inside synctest.Test the cluster runs in virtual time; pass the inner t. Otherwise it runs in real time.
@@ -99,6 +101,11 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 // returned after five minutes, or after [Cluster.Timeout] if that is longer. A Shutdown or Close that M
 // inherits from a type of this library is called after M's own. The cluster closes every member, so
 // the test should call Stop instead of the service's method.
+//
+// If M has both methods, the cluster prefers one without a context, then one that returns an error,
+// then Shutdown. Stop begins with the Shutdown, or else the Close, that M itself declares, and goes
+// on to the preferred method only if the Memberlist still runs. To choose for yourself, embed the
+// service in a type with the method Shutdown() error.
 //
 // seeds has the addresses, such as "10.0.0.1:7946", of all members that run or are being started,
 // including this one. create may wait for other members: after a second, the next of the first

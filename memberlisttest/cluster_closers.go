@@ -15,12 +15,45 @@ type closer struct {
 
 // closers returns the methods that c calls to end a service. NewClusterOf calls at most one, and
 // none that takes a context: its tests may call the others, and few services can be closed twice.
-func (c *Cluster[M]) closers(service M) []closer {
-	if c.serviceJoins {
-		return closersOf(service)
+func (c *Cluster[M]) closers(p *process[M]) []closer {
+	if !c.serviceJoins {
+		plain := plainClosers(p.member)
+		return plain[:min(len(plain), 1)]
 	}
-	plain := plainClosers(service)
-	return plain[:min(len(plain), 1)]
+	all := closersOf(p.member)
+	if !p.stopped {
+		return all
+	}
+	graceful, ok := declaredCloser(p.member)
+	if !ok || graceful.name == all[0].name {
+		return all
+	}
+	// The graceful method may only drain requests, and leave the rest to the other one.
+	all[0] = all[0].onlyIf(p.transport.isOpen)
+	return slices.Insert(all, 0, graceful)
+}
+
+func (c closer) onlyIf(needed func() bool) closer {
+	return closer{name: c.name, call: func(ctx context.Context) error {
+		if !needed() {
+			return nil
+		}
+		return c.call(ctx)
+	}}
+}
+
+// declaredCloser returns the Shutdown, or else the Close, that a service has without inheriting it.
+func declaredCloser(service any) (closer, bool) {
+	t := withoutPointer(reflect.TypeOf(service))
+	for _, name := range []string{"Shutdown", "Close"} {
+		declared := declares(t, name) || declares(reflect.PointerTo(t), name)
+		for _, c := range append(plainClosers(service), contextClosers(service)...) {
+			if declared && c.name == name {
+				return c, true
+			}
+		}
+	}
+	return closer{}, false
 }
 
 // closersOf returns the methods that end a service: one of its own, because a second may do the

@@ -70,6 +70,9 @@ func (c *Cluster[M]) Stop(name string) {
 	if c.serviceJoins && p.closed == nil && len(closersOf(p.member)) == 0 {
 		c.t.Logf("memberlisttest: %s stops without leaving, because %T has no method Close or Shutdown", name, p.member)
 	}
+	if p.transport.isOpen() {
+		p.stopped = true
+	}
 	c.shutDown(p)
 }
 
@@ -107,7 +110,7 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
-		for _, method := range c.closers(p.member) {
+		for _, method := range c.closers(p) {
 			err := method.call(ctx)
 			if err != nil {
 				c.end.noteCloseError(fmt.Errorf("the %s of %s has returned: %w", method.name, p.name, err))

@@ -1,0 +1,21 @@
+package memberlisttest_test
+
+import (
+	"context"
+
+	"github.com/swimguard/memberlist"
+)
+
+// docs/testing.md shows testShop, its method, and ownDefaults.
+type testShop struct{ *shop }
+
+func (s testShop) Shutdown() error { return s.Drain(context.Background()) }
+
+func ownDefaults(given *memberlist.Config) *memberlist.Config {
+	conf := memberlist.DefaultLANConfig() // imported by the same path as in your program
+	conf.Name = given.Name
+	conf.Transport = given.Transport
+	conf.LogOutput = given.LogOutput
+	conf.Wires = given.Wires // detects crashes as fast as on real sockets
+	return conf
+}
