@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/view"
+)
+
+var names = []string{"n1", "n2", "n3", "n4", "n5"}
+
+func (s *service) Memberlist() *memberlist.Memberlist { return s.list }
+
+func newService(conf *memberlist.Config, seeds []string) (*service, error) {
+	host := memberlisttest.HostOf(conf)
+	listener, err := host.Listen("tcp", ":80")
+	if err != nil {
+		return nil, err
+	}
+	groupConf := view.Config{Expect: len(names), Slog: slog.New(slog.NewTextHandler(conf.LogOutput, nil))}
+	return start(conf, groupConf, strings.Join(seeds, ","), listener, &http.Transport{DialContext: host.DialContext})
+}
+
+// newCluster returns replicas that have joined but are not ready yet, and a client outside of them.
+func newCluster(t *testing.T) (*memberlisttest.Cluster[*service], *http.Client) {
+	c := memberlisttest.NewClusterWithSeeds(t, len(names), newService)
+	c.Network.SetFaults(memberlisttest.Faults{Latency: 10 * time.Millisecond}) // so a handover takes time
+	client := &http.Client{Transport: &http.Transport{DialContext: c.Network.DialContext}, Timeout: 2 * time.Second}
+	t.Cleanup(client.CloseIdleConnections)
+	return c, client
+}
+
+// get returns the status and the body of the answer, or 0 and the error.
+func get(client *http.Client, name, path string) (int, string) {
+	response, err := client.Get("http://" + name + path)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return response.StatusCode, string(body)
+}
+
+func isReady(client *http.Client, name string) bool {
+	status, _ := get(client, name, "/readyz")
+	return status == http.StatusOK
+}
+
+func awaitReady(t *testing.T, client *http.Client) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for _, name := range names {
+		for !isReady(client, name) {
+			if time.Now().After(deadline) {
+				t.Fatalf("%s is not ready", name)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+}
+
+// load acts as a load balancer for one replica: after each passed probe it sends ten requests.
+func load(ctx context.Context, t *testing.T, client *http.Client, name string, sent *atomic.Int64) {
+	for ctx.Err() == nil {
+		if !isReady(client, name) {
+			time.Sleep(100 * time.Millisecond)
+			continue
+		}
+		for range 10 {
+			status, body := get(client, name, fmt.Sprint("/keys/", sent.Add(1)))
+			if status != http.StatusOK {
+				t.Errorf("a request to %s has failed: %d %s", name, status, body)
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+	}
+}
+
+func TestNoRequestFailsAtTheStartOrInARollout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, client := newCluster(t)
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		var sent atomic.Int64
+		for _, name := range names {
+			clients.Go(func() { load(ctx, t, client, name, &sent) })
+		}
+		awaitReady(t, client)
+		for _, name := range names {
+			c.Restart(name)
+			awaitReady(t, client)
+		}
+		time.Sleep(time.Second) // the last replica gets requests too
+		if sent.Load() < 300 {
+			t.Errorf("only %d requests were sent", sent.Load())
+		}
+	})
+}
+
+func TestOnlyTheMajorityServesInAPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, client := newCluster(t)
+		expect := func(side []string, want int) {
+			t.Helper()
+			for _, name := range side {
+				paths := []string{"/readyz"}
+				for key := range 10 {
+					paths = append(paths, fmt.Sprint("/keys/", key))
+				}
+				for _, path := range paths {
+					if status, body := get(client, name, path); status != want {
+						t.Errorf("%s%s: got %d %s, want %d", name, path, status, body, want)
+					}
+				}
+			}
+		}
+		awaitReady(t, client)
+		expect(names, http.StatusOK)
+
+		minority, majority := names[:2], names[2:]
+		c.Network.Partition(minority, majority)
+		time.Sleep(10 * time.Second) // the minority's leases end, and its keys move
+		expect(majority, http.StatusOK)
+		expect(minority, http.StatusServiceUnavailable)
+
+		c.Network.Heal()
+		c.Wait()
+		awaitReady(t, client)
+		expect(names, http.StatusOK)
+	})
+}

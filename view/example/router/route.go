@@ -1,0 +1,86 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// route answers a client. It retries after any error, so the request must be idempotent.
+func (s *service) route(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+	defer cancel()
+	for {
+		answer, err := s.askOwner(ctx, r.PathValue("key")) // calls Owners(key, 1) each time
+		if err == nil {
+			w.Write(answer)
+			return
+		}
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+	}
+}
+
+// askOwner sends one request to the owner in the newest view, which may be this replica.
+func (s *service) askOwner(ctx context.Context, key string) ([]byte, error) {
+	owners := s.group.Owners(key, 1)
+	if len(owners) == 0 {
+		return nil, errors.New("the key has no owner")
+	}
+	owner, ok := s.list.Member(owners[0])
+	if !ok {
+		return nil, fmt.Errorf("the owner %s is not in the member list", owners[0])
+	}
+	target := fmt.Sprintf("http://%s/owned?key=%s", owner.Meta, url.QueryEscape(key))
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := s.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s answers %s", owner.Name, response.Status)
+	}
+	return io.ReadAll(response.Body)
+}
+
+// serveOwned answers askOwner. It never forwards, so replicas with different views form no loop.
+func (s *service) serveOwned(w http.ResponseWriter, r *http.Request) {
+	token, ok := s.group.Owns(r.FormValue("key"))
+	if !ok {
+		w.WriteHeader(http.StatusMisdirectedRequest)
+		return
+	}
+	// Your work goes here. Pass the token to your store, because the key can move meanwhile.
+	fmt.Fprintln(w, s.list.LocalNode().Name, "holds the key with fencing token", token)
+}
+
+// ready answers the readiness probe.
+func (s *service) ready(w http.ResponseWriter, _ *http.Request) {
+	if s.draining.Load() || !s.holdsKeys() {
+		http.Error(w, "not ready", http.StatusServiceUnavailable)
+	}
+}
+
+// holdsKeys reports whether this replica holds any of some sample keys. A lease does not show that:
+// a new group grants leases some seconds before its keys have holders.
+func (s *service) holdsKeys() bool {
+	for i := range 100 * s.list.NumMembers() { // enough sample keys for each replica to own some
+		if _, ok := s.group.Owns(strconv.Itoa(i)); ok {
+			return true
+		}
+	}
+	return false
+}
