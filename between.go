@@ -53,9 +53,10 @@ const (
 	pathPause = 10 * time.Millisecond
 )
 
-// Between measures the round trip from member a to member b, now. It asks a ten times to ping b, as a probe
-// asks peers for indirect pings, and subtracts its own round trip to a. So it works with members of any
-// implementation. One of the two may be this node. No member is suspected because of these pings.
+// Between measures the round trip from member a to member b, now. It asks a several times to ping
+// b, as a probe asks peers for indirect pings, and subtracts its own round trip to a. So it works
+// with members of any implementation. One of the two may be this node. No member is suspected
+// because of these pings.
 //
 // Between takes 0.1 s and a round trip, and up to four times Config.ProbeTimeout longer if pings are lost. A member
 // that cannot be reached is not an error: see [Path]. Errors match ErrUnknownMember, ErrShutdown or the cause of ctx.

@@ -69,10 +69,10 @@ type UniqueBroadcast interface {
 // use. All methods may be called from any goroutine and do not block. NumNodes and the
 // methods of broadcasts are called without a lock, so they may call the same queue.
 //
-// The number of queued messages is not limited. Only GetBroadcasts, Prune and Reset take
-// messages out, so the queue grows while there are no peers, or while the program queues
-// more than is sent. A message that is longer than every limit given to GetBroadcasts
-// stays until it is replaced, invalidated, or removed by Prune or Reset.
+// The number of queued messages is not limited. Only GetBroadcasts, Prune and Reset take messages
+// out, so the queue grows while there are no peers, or while the program queues more than is sent.
+// A message that is longer than every limit given to GetBroadcasts stays until it is replaced,
+// invalidated, or removed by Prune or Reset. To bound the queue, call Prune.
 type TransmitLimitedQueue struct {
 	// NumNodes returns the number of members in the cluster. GetBroadcasts calls
 	// it unless the queue is empty. If it is nil, each message is handed out once.

@@ -18,11 +18,13 @@ type Channel struct {
 	mutualTLS bool
 }
 
-// OpenChannel opens the channel of this node, before or after Join, and advertises it by gossip. It does not
-// wait for that, and causes no event on any member.
+// OpenChannel is for layers such as module view. To send a message, use [Memberlist.SendReliable].
 //
-// receive gets one message at a time, on a goroutine of its own and under no lock, and owns msg. No delegate
-// delays it. While 64 MiB wait for it, further messages are dropped and counted.
+// OpenChannel opens the channel of this node, before or after Join, and advertises it by gossip. It
+// does not wait for that, and causes no event on any member.
+//
+// receive gets one message at a time, on a goroutine of its own and under no lock, and owns msg. No
+// delegate delays it. If it falls too far behind, further messages are dropped and counted.
 //
 // A node has one channel at a time: until Close, the error is ErrChannelOpen. Other errors are ErrNotMember,
 // ErrLeft and ErrShutdown.
@@ -44,8 +46,9 @@ func (m *Memberlist) OpenChannel(receive func(msg []byte)) (*Channel, error) {
 // used. The member may be this node, or be suspect, hidden by FlapHold, or gone for up to GossipToTheDeadTime.
 // A message that fits goes in a UDP packet, and a longer one over TCP.
 //
-// Send never waits, so nil does not mean that msg has left. A message is dropped and counted if the transport
-// fails, or if too many wait for TCP connections: 16 MiB for the member, or 256 MiB in all.
+// Send never waits, so nil does not mean that msg has left. A message is dropped and counted if the
+// transport fails, or if too many wait for TCP connections. Repeat a message that must arrive until
+// the receiver has answered it.
 //
 // The errors are ErrUnknownMember, ErrNoChannel, ErrMessageTooLarge above 8 MiB, ErrChannelClosed and ErrShutdown.
 func (c *Channel) Send(to *Node, msg []byte) error {
@@ -66,9 +69,10 @@ func (c *Channel) Encrypted() bool {
 	return c.mutualTLS || in.Verify || in.Policy == seal.Required
 }
 
-// Close stops advertising the channel, drops the messages that wait, and always returns nil. No call of receive starts
-// afterwards. Like Shutdown, Close waits only 10 ms for one that is in progress, and cannot interrupt a dial of the
-// transport. It may be called more than once, and need not be called before Shutdown.
+// Close stops advertising the channel, drops the messages that wait, and always returns nil. No
+// call of receive starts afterwards. Like Shutdown, Close waits only briefly for one that is in
+// progress, and cannot interrupt a dial of the transport. It may be called more than once, and need
+// not be called before Shutdown.
 func (c *Channel) Close() error {
 	c.part.Close()
 	return nil

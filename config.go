@@ -156,10 +156,9 @@ type Config struct {
 	//
 	//	transmissions = RetransmitMult × (1 + log10(n))
 	//
-	// rounded up. 0 means once. More transmissions make it more likely that all members hear
-	// a membership update before the next push/pull, and take more bandwidth. While members keep changing,
-	// joins and metadata changes may be sent only max(6, 1.5 × RetransmitMult) times, or half as often
-	// if more than 1,000 updates wait. Read live.
+	// rounded up. 0 means once. More transmissions make it more likely that all members hear a
+	// membership update before the next push/pull, and take more bandwidth. While members keep
+	// changing, joins and metadata changes may be sent less often. Read live.
 	RetransmitMult int
 
 	// SuspicionMult scales how long a member stays suspect, and so has time to
@@ -215,18 +214,14 @@ type Config struct {
 	// read live.
 	ProbeInterval time.Duration
 
-	// ProbeTimeout is the longest time to wait for a direct ack before others are asked to
-	// probe too. It should be above nearly all round trip times, and well below
-	// ProbeInterval, so that the indirect probes have time left. Zero means 500 ms.
+	// ProbeTimeout is how long to wait for a direct ack before others are asked to probe too. It
+	// should be above nearly all round trip times, and well below ProbeInterval, so that the
+	// indirect probes have time left. Zero means 500 ms.
 	//
-	// The wait is shorter for a member that is known to answer faster. After half of the
-	// wait the ping is sent once more, unless this member may need longer to answer. A node
-	// that probes for another one reports after 80 % of its own wait that it got no ack.
-	// For a member that may be slower than ProbeTimeout, the others are asked almost at once.
-	// On a custom transport that is slow, a probe sends one ping and may wait twice as long.
-	// While acks come late or this process is overloaded, the wait follows the round trips, and
-	// probes become rarer. A member whose round trip is longer, but below ProbeInterval, still passes its probes.
-	// Ping waits for ProbeTimeout too. Read live.
+	// The wait adapts: it is shorter for a member that is known to answer faster, and can be longer
+	// while acks come late, the transport is slow or this process is overloaded. A member whose
+	// round trip is above ProbeTimeout, but below ProbeInterval, still passes its probes. Ping
+	// waits for ProbeTimeout too. Read live.
 	ProbeTimeout time.Duration
 
 	// DisableTcpPings switches off the last attempt of a failing probe, a ping over
@@ -250,10 +245,10 @@ type Config struct {
 	AwarenessMaxMultiplier int
 
 	// GossipInterval is the shortest average time between two rounds of gossip, each to GossipNodes
-	// other members. 0 means that gossip only travels along with probes. A shorter interval
-	// spreads membership updates faster. A busy node uses a bandwidth of GossipNodes × UDPBufferSize /
-	// GossipInterval, a quiet one uses none. While members keep changing, a node may spread
-	// that bandwidth over up to eight smaller rounds in each interval. Read live.
+	// other members. 0 means that gossip only travels along with probes. A shorter interval spreads
+	// membership updates faster. A busy node uses a bandwidth of GossipNodes × UDPBufferSize /
+	// GossipInterval, a quiet one uses none. While members keep changing, a node may spread that
+	// bandwidth over more and smaller rounds. Read live.
 	GossipInterval time.Duration
 
 	// GossipNodes is the number of members that get gossip in each GossipInterval. 0 means
@@ -335,10 +330,9 @@ type Config struct {
 	// means LogOutput. Read at Create.
 	Logger *log.Logger
 
-	// HandoffQueueDepth is the number of user messages that may wait for a slow
-	// Delegate.NotifyMsg. Further ones are dropped, counted and logged. Zero means 1024. A
-	// larger queue holds longer bursts and takes more memory. An empty queue always takes
-	// 32 messages that arrive together. Read live.
+	// HandoffQueueDepth is the number of user messages that may wait for a slow Delegate.NotifyMsg.
+	// Further ones are dropped, counted and logged. Zero means 1024. A larger queue holds longer
+	// bursts and takes more memory. Read live.
 	HandoffQueueDepth int
 
 	// UDPBufferSize is the size in bytes, with all framing, of the largest packet that this
@@ -422,9 +416,6 @@ type ConfigAdditions struct {
 	// that while no node answers there. Each pause also varies by up to a half at random. Zero
 	// means 30 s. A negative value switches the search off; then only Join brings back
 	// members that have been lost for longer than GossipToTheDeadTime. Read live.
-	//
-	// A node that is alone because several members have fallen silent also pings one of them
-	// in each ProbeInterval, in place of its probe, up to 600 times.
 	HealInterval time.Duration
 
 	// HealTimeout is how long a node looks for a failed member, and how long it tries the
@@ -493,9 +484,10 @@ type ConfigAdditions struct {
 
 	// KeepLossyMembers switches off the detection of gray failures. By default, a member that loses
 	// about two thirds of its pings or more, and fails pings over TCP too, is hidden from Members
-	// with a NotifyLeave. It returns with a NotifyJoin when it has been well for 23 ProbeIntervals, or 23 s if that is less.
-	// At most one member in four is hidden for this reason, or one in a smaller cluster, and none with DisableTcpPings. The setting
-	// concerns only the list of this node, so give all members the same value. Read live.
+	// with a NotifyLeave. It returns with a NotifyJoin when it has been well for a while, 23 s with
+	// the LAN defaults. At most one member in four is hidden for this reason, or one in a smaller
+	// cluster, and none with DisableTcpPings. The setting concerns only the list of this node, so
+	// give all members the same value. Read live.
 	KeepLossyMembers bool
 
 	// NoBroadcasts says that the Delegate has no broadcasts, as one that only receives messages or shares

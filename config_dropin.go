@@ -7,13 +7,14 @@ import (
 	"github.com/swimguard/memberlist/internal/testprocess"
 )
 
-// RegisterDropIn tells package memberlisttest that the program contains a drop-in module, so that
-// test clusters get its defaults. Those modules call it when they are initialized; programs need not.
+// RegisterDropIn is for the drop-in modules, which call it when they are initialized; programs need
+// not. It tells package memberlisttest to give test clusters the defaults of those modules.
 func RegisterDropIn() { testprocess.DropInLinked.Store(true) }
 
-// UseDropInDefaults gives c the defaults of the modules in dropin, which call it for every Config: it calls
-// HideRestarts, and sets HideSuspicions. A second call does nothing, so the program can change these settings
-// afterwards. A nil Config is ignored.
+// UseDropInDefaults is for the drop-in modules, which call it for every Config. It calls
+// [Config.HideRestarts] and sets HideSuspicions; a program can choose each of these by itself. A
+// second call does nothing, so the program can change these settings afterwards. A nil Config is
+// ignored.
 func (c *Config) UseDropInDefaults() {
 	if c == nil || c.dropIn {
 		return

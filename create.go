@@ -42,14 +42,12 @@ import (
 // KeySource, the transport and its address. When Create fails, it leaves nothing running or bound. A
 // Transport that the caller supplied stays open and belongs to the caller.
 //
-// Create keeps conf and reads it as long as the node runs. See Config for the changes
-// that are possible meanwhile. Create itself sets Keyring if SecretKey or KeySource is set. If
-// BindPort is 0 and Transport is nil, it sets BindPort, and AdvertisePort unless
-// AdvertiseAddr is set and AdvertisePort is neither 0 nor 7946.
+// Create keeps conf and reads it as long as the node runs. See Config for the changes that are
+// possible meanwhile. Create itself may set Keyring, BindPort and AdvertisePort.
 //
-// Before Create returns, Delegate.NodeMeta, the AliveDelegate and NotifyJoin have been
-// called about this node. If the AliveDelegate or CIDRsAllowed refuses this node, Create
-// succeeds nevertheless: the node then takes part without being a member itself.
+// Before Create returns, Delegate.NodeMeta, the AliveDelegate and NotifyJoin have been called about
+// this node. If the AliveDelegate or CIDRsAllowed refuses this node, Create succeeds nevertheless:
+// the node then takes part without being a member itself, which [Status.NotMember] shows.
 func Create(conf *Config) (*Memberlist, error) {
 	checked := conf.check()
 	if err := errors.Join(checked.fatal...); err != nil {

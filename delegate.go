@@ -39,11 +39,10 @@ import "time"
 // host name. Deprecated methods wait like their successors. The other methods, and those of
 // TransmitLimitedQueue, do not wait when a delegate calls them.
 //
-// Set the delegates up before Create. For programs that finish this after Join, gossip has a grace period: it calls
-// GetBroadcasts and NotifyMsg only one GossipInterval, or a second at most, after the first other member has appeared.
-// [Memberlist.GossipSoon] ends the period, and so do SetMeta, UpdateNode and Leave within it. NotifyMsg waits no longer once
-// a message arrives alone in its packet, as from SendBestEffort, many messages wait, or a member leaves. Messages
-// of SendReliable never wait.
+// Set the delegates up before Create. For programs that finish this after Join, gossip has a grace
+// period: it calls GetBroadcasts and NotifyMsg only one GossipInterval, or a second at most, after
+// the first other member has appeared. [Memberlist.GossipSoon] ends the period, and so do SetMeta,
+// UpdateNode and Leave within it. Messages of SendBestEffort and SendReliable do not wait for it.
 //
 // # Slow callbacks
 //
@@ -169,12 +168,13 @@ func (NopDelegate) NotifyPingComplete(other *Node, rtt time.Duration, payload []
 // for the event callback in progress. So a worker that the callback wakes sees the change, and
 // a program that finds a new member knows that NotifyJoin has returned for it.
 //
-// That wait ends after 1 s, because the callback may be waiting for the reader. From then until
-// no more events wait, or for a minute if it happens twice, readers see each change while its
-// callback runs. The node logs one warning, and the waits of the next minute end after 100 ms.
-// [ConfigAdditions.MembersWait] sets another limit, or switches the wait off. With a [ChannelEventDelegate],
-// or a type that embeds one, the list changes first, and then the event is sent: a program
-// that receives the event finds the change in the list.
+// That wait has a limit, [ConfigAdditions.MembersWait], because the callback may be waiting for the
+// reader. If a callback outlasts it, the node logs a warning, and for a while readers see each
+// change before its callback has returned. So keep callbacks short, and do not call Members under a
+// lock that they take.
+//
+// With a [ChannelEventDelegate], or a type that embeds one, the list changes first, and then the
+// event is sent: a program that receives the event finds the change in the list.
 //
 // [Create], Join, Leave, SetMeta and UpdateNode return after the events that they caused. There are
 // two exceptions, because a callback cannot wait for itself:
@@ -206,11 +206,10 @@ type EventDelegate interface {
 	// NotifyLeave and a NotifyJoin. A new version or a suspicion alone is no event.
 	//
 	// NotifyUpdate is also called when a suspect is alive again, if the program has seen it as
-	// suspect in an event, or in Members after an event. So a program that keeps only the
-	// members with StateAlive gets the member back. That covers the first call of Members after
-	// an event, and all calls within 10 s, which is enough for a worker that debounces by less than 5 s.
-	// A slower program must keep suspects, or use FollowMembers.
-	// With Config.HideSuspicions a refutation is no event.
+	// suspect in an event, or in Members after an event. So a program that keeps only the members
+	// with StateAlive gets the member back. A program that may read Members more than a few seconds
+	// after the event must keep suspects, or use [Memberlist.FollowMembers]. With
+	// Config.HideSuspicions a refutation is no event.
 	NotifyUpdate(n *Node)
 }
 
@@ -285,9 +284,8 @@ type NodeSelectionDelegate interface {
 	// chosen first. This node and nodes that have left are never targets. Dead nodes get
 	// gossip for Config.GossipToTheDeadTime, but no push/pulls.
 	//
-	// With up to 1,000 known nodes, SelectNodes is called before each round. With more, its
-	// answer is used for a millisecond per node, at most for ten seconds, and for a tenth
-	// of that time while nodes join, fail or leave.
+	// SelectNodes is called before each round. With more than 1,000 known nodes, its answer is
+	// reused for up to ten seconds.
 	//
 	// The argument must not be changed, but may be returned. SelectNodes runs on a goroutine
 	// that the protocol needs: it must not block, and may call only methods that do not

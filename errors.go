@@ -45,8 +45,8 @@ var (
 	// context.DeadlineExceeded.
 	ErrTimeout error = reason.ErrTimeout
 
-	// ErrLabelMismatch is returned when the other end uses another label than
-	// Config.Label. Nothing was merged.
+	// ErrLabelMismatch is returned when the other end uses another label than Config.Label. Nothing
+	// was merged. Check the address, and give all members the same Label.
 	ErrLabelMismatch = reason.ErrLabelMismatch
 
 	// ErrNotEncrypted is returned when keys are configured,
@@ -58,12 +58,14 @@ var (
 	// encrypted and no key is configured here. Nothing was merged.
 	ErrEncryptionNotConfigured = reason.ErrEncryptionNotConfigured
 
-	// ErrDecrypt is returned when no key in the Keyring decrypts what was received. The
-	// reason is a wrong key, a wrong label or a modified message. Nothing was merged.
+	// ErrDecrypt is returned when no key in the Keyring decrypts what was received. The reason is a
+	// wrong key, a wrong label or a modified message. Nothing was merged. Compare the keys and
+	// labels of both ends.
 	ErrDecrypt = reason.ErrDecrypt
 
-	// ErrSealPolicy is returned when one end of a TCP connection has SealRequired, and the other has
-	// SealCompatible or does not know version 2 of the encryption. Nothing was merged.
+	// ErrSealPolicy is returned when one end of a TCP connection has SealRequired, and the other
+	// has SealCompatible or does not know version 2 of the encryption. Nothing was merged.
+	// SealPreferred works with both.
 	ErrSealPolicy = reason.ErrSealPolicy
 
 	// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]: it is
@@ -78,9 +80,9 @@ var (
 	// other side does not learn that, and has merged the members of this node.
 	ErrMergeRejected = reason.ErrMergeRejected
 
-	// ErrMetaTooLarge is returned by Create, SetMeta and UpdateNode for
-	// metadata of more than MetaMaxSize bytes. The metadata
-	// that the cluster knows did not change.
+	// ErrMetaTooLarge is returned by Create, SetMeta and UpdateNode for metadata of more than
+	// MetaMaxSize bytes. The metadata that the cluster knows did not change. Share larger data with
+	// Delegate.LocalState.
 	ErrMetaTooLarge = reason.ErrMetaTooLarge
 
 	// ErrMessageTooLarge is returned when a message can never be delivered, because

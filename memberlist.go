@@ -74,11 +74,11 @@ type ownState struct {
 // caller. The nodes are shared and must not be modified. They never change, so call
 // Members again to see changes.
 //
-// A change appears here when the EventDelegate has been told of it. While an event callback
-// runs, Members waits for it, for Config.MembersWait at most, and then shows its change. So a goroutine
-// that the callback wakes never gets the list from before the event, unless MembersWait is negative.
-// A call from a delegate does not wait. Members costs one allocation. With Config.HideSuspicions, it
-// shows suspects as alive, which costs one more for each.
+// A change appears here when the EventDelegate has been told of it. While an event callback runs,
+// Members waits for it, for Config.MembersWait at most, and then shows its change. So a goroutine
+// that the callback wakes never gets the list from before the event, unless MembersWait is
+// negative. A call from a delegate does not wait. With Config.HideSuspicions, Members shows
+// suspects as alive.
 func (m *Memberlist) Members() []*Node { return asNodes(m.inbox.ReadMembers()) }
 
 // Member returns the entry of Members that has this name, and whether there is one. It copies no list and takes constant
@@ -111,16 +111,17 @@ func (m *Memberlist) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "memberlist %q
 // ProtocolVersion returns the present value of Config.ProtocolVersion.
 func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }
 
-// Leave tells the cluster that this node is leaving, so that others do not take its
-// silence for a failure. In a healthy cluster it returns when no member lists this node any more, so
-// the program can then stop serving requests. That takes about half a second at most with DefaultLANConfig.
-// If no member answers, Leave keeps trying for about 1.3 s, so that a short outage does not turn the leave into a failure.
-// Queued broadcasts are gossiped meanwhile. It returns at once if no other member lives.
+// Leave tells the cluster that this node is leaving, so that others do not take its silence for a
+// failure. In a healthy cluster it returns when no member lists this node any more, so the program
+// can then stop serving requests. That takes about half a second at most with DefaultLANConfig. If
+// no member answers, Leave keeps trying a little longer, so that a short outage does not turn the
+// leave into a failure. Queued broadcasts are gossiped meanwhile. It returns at once if no other
+// member lives.
 //
-// It returns after timeout at the latest; zero or less means no limit. The error matches ErrTimeout if by then the
-// leave message has neither been confirmed by a few members, nor been sent as often as Config.RetransmitMult demands.
-// This node has left in that case too, and the cluster is still being
-// told. Other errors are ErrNotMember and ErrShutdown.
+// It returns after timeout at the latest; zero or less means no limit. The error matches ErrTimeout
+// if the leave message may not have spread by then. This node has left in that case too, and goes
+// on telling the cluster. Log the error and call Shutdown: at worst, the others report this node as
+// failed. Other errors are ErrNotMember and ErrShutdown.
 //
 // When Leave returns, NotifyLeave for this node has returned. [EventDelegate]
 // has the exceptions, for example when an event callback calls Leave. This node answers its
@@ -209,12 +210,11 @@ func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.
 	wait.Sleep(ctx, driver.Get(m.driver, duration))
 }
 
-// Shutdown stops this node and always returns nil. When it returns, the transport is
-// closed, its address is free again, and the goroutines of this Memberlist have ended,
-// except for calls of the program's code that are still in progress. Shutdown waits only
-// 10 ms for these, because one of them may have called it, and 0.1 s more if one of them
-// holds up packets, connections or timers. It may be called more than once,
-// and from callbacks (see [Delegate]).
+// Shutdown stops this node and always returns nil. When it returns, the transport is closed, its
+// address is free again, and the goroutines of this Memberlist have ended, except for calls of the
+// program's code that are still in progress. Shutdown waits only briefly for these, because one of
+// them may have called it. So let your callbacks finish before you close what they use. Shutdown
+// may be called more than once, and from callbacks (see [Delegate]).
 //
 // Call Leave first. After Shutdown alone, the others report this node as failed when the suspicion timeout
 // has passed, and a program that restarts within that time stays a member. A process that ends without Leave and without

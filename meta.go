@@ -33,11 +33,10 @@ func (m *Memberlist) SetMeta(ctx context.Context, meta []byte) error {
 // had time to pass it on, or at once if no other member lives.
 //
 // It returns after timeout at the latest; zero or less means no limit. If the update has not been
-// sent often enough by then, the error matches ErrTimeout.
-// The record of this node has changed in that case too, and the cluster
-// is still being told. The other errors mean that nothing has changed: ErrMetaTooLarge,
-// ErrNotMember, ErrLeft, an error of the AliveDelegate, and ErrShutdown if Shutdown was
-// called before UpdateNode.
+// sent often enough by then, the error matches ErrTimeout. The record of this node has changed in
+// that case too, and the cluster is still being told, so the call need not be repeated. The other
+// errors mean that nothing has changed: ErrMetaTooLarge, ErrNotMember, ErrLeft, an error of the
+// AliveDelegate, and ErrShutdown if Shutdown was called before UpdateNode.
 func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	ctx, cancel := timeoutContext(timeout)
 	defer cancel()

@@ -17,11 +17,11 @@ import (
 // packet may be lost. The receiver's Delegate.NotifyMsg gets msg at most once, unless the
 // network duplicates packets. msg is copied, and may be empty.
 //
-// The program may make the Node itself: Name, Addr and Port say where to send, and with
-// PMax 5 or more a checksum is added. In version 2 of the encryption ([SealPolicy]) Name must
-// be the receiver's, or empty. A message that does not fit into a packet of the
-// NetTransport (about 64 KiB) gives ErrMessageTooLarge. One that is larger than
-// Config.UDPBufferSize may be fragmented or lost in transit. Other errors:
+// The program may make the Node itself: Name, Addr and Port say where to send, and with PMax 5 or
+// more a checksum is added. In version 2 of the encryption ([SealPolicy]) Name must be the
+// receiver's, or empty. A message that does not fit into a packet of the NetTransport (about
+// 64 KiB) gives ErrMessageTooLarge. One that is larger than Config.UDPBufferSize may be fragmented
+// or lost in transit. Send such messages with [Memberlist.SendReliable]. Other errors:
 // ErrNodeNameRequired, ErrShutdown, and those of the transport.
 func (m *Memberlist) SendBestEffort(to *Node, msg []byte) error {
 	if to == nil {
@@ -51,11 +51,12 @@ func (m *Memberlist) SendTo(to net.Addr, msg []byte) error {
 // Deprecated: use SendBestEffort.
 func (m *Memberlist) SendToUDP(to *Node, msg []byte) error { return m.SendBestEffort(to, msg) }
 
-// SendReliable sends msg to a node over a TCP connection of its own. It returns when the local
-// end of the connection has taken msg; nil does not mean that the receiver got or accepted
-// it. Connecting and writing may take Config.TCPTimeout each. msg may be reused
-// afterwards. An empty message is not delivered. In version 2 of the encryption ([SealPolicy]) it
-// also waits that long for a handshake with the receiver, whose Name must be right or empty.
+// SendReliable sends msg to a node over a TCP connection of its own. It returns when the local end
+// of the connection has taken msg; nil does not mean that the receiver got or accepted it. If that
+// matters, let the receiver answer. Connecting and writing may take Config.TCPTimeout each. msg may
+// be reused afterwards. An empty message is not delivered. In version 2 of the encryption
+// ([SealPolicy]) it also waits that long for a handshake with the receiver, whose Name must be
+// right or empty.
 //
 // The program may make the Node itself: only Name, Addr and Port are used. A message of
 // more than 20 MiB gives ErrMessageTooLarge, because no member would accept it. Other
@@ -97,11 +98,13 @@ var errNoNode = errors.New("memberlist: no node to send to")
 // Pings that the program asks for: Ping, and those of Between, PeerProbes and Readiness. They make no
 // member a suspect.
 
-// Ping sends one ping to addr and returns the round trip time. Only a node of the given
-// name answers; with an empty name any node does. Without an answer, Ping returns a
-// NoPingResponseError after Config.ProbeTimeout, or after Config.ProbeInterval if that is
-// shorter and not zero. Ping has no other effect: the node is not suspected, and the
-// PingDelegate is not told.
+// Ping sends one ping to addr and returns the round trip time. Only a node of the given name
+// answers; with an empty name any node does. Without an answer, Ping returns a NoPingResponseError
+// after Config.ProbeTimeout, or after Config.ProbeInterval if that is shorter and not zero. One
+// lost packet causes that error, so try again before you act on it. Ping also fails after Shutdown,
+// and if the ping cannot be sent.
+//
+// Ping has no other effect: the node is not suspected, and the PingDelegate is not told.
 func (m *Memberlist) Ping(node string, addr net.Addr) (time.Duration, error) {
 	return m.PingContext(context.Background(), node, addr)
 }

@@ -174,9 +174,9 @@ func (t *NetTransport) GetAutoBindPort() int { return int(t.sockets[0].Port()) }
 // It leaves out families that the sockets do not serve. When no address remains, it fails for
 // "0.0.0.0"; for any other text it returns loopback and logs a warning.
 //
-// A bind address that is no IP address has the order of "0.0.0.0", unless it names an address of this
-// machine: as a host name, with a port, or between spaces. DNS gets 2 s for that. A host name other
-// than "localhost" that resolves to loopback names none.
+// A bind address that is no IP address has the order of "0.0.0.0", unless it names an address of
+// this machine: as a host name, with a port, or between spaces. A host name other than "localhost"
+// that resolves to loopback names none.
 //
 // If the address is on a container bridge, such as docker0, it logs a warning, and dials to other
 // hosts fail from then on.
@@ -364,8 +364,9 @@ func (t *NetTransport) deliverStream(conn net.Conn) bool {
 // connection is established or has failed, or timeout has passed. With a timeout of zero
 // only the system limits the time. Shutdown ends the attempt.
 //
-// The connection comes from the first bind address of its family, as packets do. If that fails or takes more than
-// 250 ms, the address that the system chooses is tried too. A link-local addr gets the zone of the bind address.
+// The connection comes from the first bind address of its family, as packets do. If that fails or
+// is slow, the address that the system chooses is tried too. A link-local addr gets the zone of the
+// bind address.
 func (t *NetTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	return t.dialWith(sockets.Dial, addr, timeout)
 }

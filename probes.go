@@ -40,7 +40,7 @@ const (
 // Probes returns this node's log of probes, the oldest first. With the cursor 0 it returns all of
 // Config.ProbeHistory. Pass next as the cursor of a later call to get only the newer probes. It never waits.
 //
-// The log keeps at most two received pings for each ProbeInterval, after a burst of 16.
+// When many pings arrive, the log keeps only some of them.
 func (m *Memberlist) Probes(cursor uint64) (log []Probe, next uint64) {
 	var entries []probelog.Entry
 	var known []*swim.Node
@@ -77,11 +77,14 @@ func (m *Memberlist) Probes(cursor uint64) (log []Probe, next uint64) {
 	return log, next
 }
 
-// PeerProbes reads a part of a member's probe log with one ping. want is a request from package linkmap, which
-// also decodes the answer got. peer may be this node.
+// PeerProbes is for layers such as package status. To measure a network path, use
+// [Memberlist.Between]; for the log of this node, use [Memberlist.Probes].
 //
-// got is empty if the member runs another implementation, or is asked too often. A member answers four others at a
-// time. Each gets a burst of four answers, and then one a second.
+// PeerProbes reads a part of a member's probe log with one ping. want is a request from package
+// linkmap, which also decodes the answer got. peer may be this node.
+//
+// got is empty if the member runs another implementation, or is asked too often. In the second
+// case, ask again later.
 //
 // Without an ack within Config.ProbeTimeout the error is
 // a NoPingResponseError. Other errors match ErrUnknownMember, ErrShutdown or the cause of ctx.

@@ -92,10 +92,10 @@ const (
 // primary key. So it works with members of any implementation. A member that lacks a key logs these pings as packets
 // that it cannot decrypt. No member is suspected because of them.
 //
-// Readiness sends 200 pings a second, and repeats a ping without an answer twice. With 1,000 members and two
-// keys it takes 10 s, or 20 s if the others lack one of the keys.
-// Lost packets can make a step look unsafe. They make it look safe only if a member is declared dead because of
-// them, so check [Readiness.Lost] and [Readiness.Left] too. Errors match ErrShutdown or the cause of ctx.
+// The pings are paced: with 1,000 members and two keys Readiness takes 10 to 20 s. Lost packets can
+// make a step look unsafe; call Readiness again then. They make a step look safe only if a member
+// is declared dead because of them, so check [Readiness.Lost] and [Readiness.Left] too. Errors
+// match ErrShutdown or the cause of ctx.
 func (m *Memberlist) Readiness(ctx context.Context) (*Readiness, error) {
 	if m.life.Closing() {
 		return nil, ErrShutdown

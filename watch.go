@@ -17,10 +17,12 @@ import (
 
 // The errors of [Memberlist.Watch], to test for with errors.Is. Nothing was done.
 var (
-	// ErrUnknownMember means that no other member that is alive or suspect has the name.
+	// ErrUnknownMember means that this node knows no member of that name. For Watch, it must be
+	// another member that is alive or suspect.
 	ErrUnknownMember error = swim.ErrUnknownMember
 
-	// ErrTooManyWatches means that this node watches 32 members, or that member 64 times.
+	// ErrTooManyWatches means that this node watches 32 members, or that member 64 times. Stop a
+	// watch first.
 	ErrTooManyWatches error = swim.ErrTooManyWatches
 
 	// ErrWatchConfig means that a field of the WatchConfig is out of its range.
@@ -174,7 +176,7 @@ func (w *Watch) RTT() (p50, p99 time.Duration) {
 }
 
 // Stop ends the watch, and drops the events that wait for Notify. Like Shutdown, it waits only
-// 10 ms for a call of Notify in progress, because Notify may be the caller. Stop may be called
+// briefly for a call of Notify in progress, because Notify may be the caller. Stop may be called
 // more than once.
 func (w *Watch) Stop() {
 	w.cancel()

@@ -405,7 +405,7 @@ var ErrChannelClosed = real.ErrChannelClosed
 // ErrNoChannel is returned by Channel.Send for a member that advertises no channel.
 var ErrNoChannel = real.ErrNoChannel
 
-// ErrUnknownMember means that no other member that is alive or suspect has the name.
+// ErrUnknownMember means that this node knows no member of that name.
 var ErrUnknownMember = real.ErrUnknownMember
 
 // ErrTooManyWatches means that this node watches 32 members, or that member 64 times.
@@ -491,7 +491,7 @@ func NewNetTransport(config *NetTransportConfig) (*NetTransport, error) {
 // ParseCIDRs reads networks such as 10.0.0.0/8 or fd00::/8 for Config.CIDRsAllowed, and ignores surrounding spaces.
 func ParseCIDRs(v []string) ([]net.IPNet, error) { return real.ParseCIDRs(v) }
 
-// RegisterDropIn tells package memberlisttest that the program contains a drop-in module, so that test clusters get its defaults.
+// RegisterDropIn is for the drop-in modules, which call it when they are initialized; programs need not.
 func RegisterDropIn() { real.RegisterDropIn() }
 
 // RemoveLabelHeaderFromPacket returns the label of a packet and what follows its label header, which is a part of buf.

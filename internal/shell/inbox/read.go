@@ -62,7 +62,8 @@ func (w *vainWaits) limit(configured time.Duration) time.Duration {
 	}
 }
 
-// ReadMembers is Members for the program.
+// ReadMembers is Members for the program. It costs one allocation, and with Settings.HideSuspicions
+// one more for each suspect.
 func (b *Inbox) ReadMembers() []*swim.Node {
 	if b.events.unseen.Load() == nil || !b.readsAhead() {
 		return b.membersForProgram()

@@ -41,7 +41,16 @@ func (f *Failure) Error() string {
 // Unwrap returns Err.
 func (f *Failure) Unwrap() error { return f.Err }
 
-// Join joins the addresses, as Memberlist.Join describes. The failures are in the order of the arguments.
+// Join joins the addresses, as Memberlist.Join describes. The failures are in the order of the
+// arguments.
+//
+// No address waits for the look-up of another. If all joinParallel exchanges take over stallTime,
+// Join checks the next maxChecks addresses, and also contacts the first that answers. An address
+// takes up to three times TCPTimeout, or nine times if a busy seed refers this node to a silent
+// member. If the process ends meanwhile, the members that know it report it as failed.
+//
+// An address is tried again later while the member that was there is gone. The node there is joined
+// if it has the same name.
 func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failures []Failure) {
 	within := j.inbox.CurrentCallback()
 	ctx, cancel := j.life.Bind(ctx)

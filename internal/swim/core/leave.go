@@ -54,7 +54,8 @@ func (c *Core) leaveUnheard() bool {
 	return c.ownLeave != nil && !c.ownLeave.heard && c.ownLeave.questioned.IsZero()
 }
 
-// UntilLastRepeat returns how long this node must run for its leave message to survive a short outage.
+// UntilLastRepeat returns how long this node must run for its leave message to survive a short
+// outage. If no member answers, Leave thus takes about 1.3 s with the LAN defaults.
 func (c *Core) UntilLastRepeat(now time.Time) time.Duration {
 	if !c.leaveUnheard() || !c.rounds[roundRepeat].Scheduled() {
 		return 0
