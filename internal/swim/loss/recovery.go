@@ -21,8 +21,7 @@ const (
 	hopelessScore = -12
 	relapseScore  = 48
 
-	// A recovery takes recoveryTime units, so that a link which works for 20 s at a time does not
-	// pass. The unit is ProbeInterval, and a second at most.
+	// A recovery takes recoveryTime units, so that a link which works for 20 s at a time does not pass.
 	recoveryTime = 23
 
 	// maxRecoveryPings bounds an attempt. At 50 % it needs about 180.
