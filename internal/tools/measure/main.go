@@ -130,13 +130,18 @@ func processor() string {
 
 var writing sync.Mutex // guards the page
 
-// measure runs the command and writes its table into the page. The command fails if a figure misses
-// its target. The page then still gets the table, with a note about the failure.
+// missedTarget matches the messages of test/internal/target. With MEASURE_TARGETS=report, a command
+// prints them without failing, so its exit status tells whether the run broke.
+var missedTarget = regexp.MustCompile(`Missed target: .*`)
+
+// measure runs the command and writes its table into the page. It returns an error if the command
+// fails or a figure misses its target. The page then still gets the table, with a note on each.
 func (p part) measure(origin string) error {
 	log.Printf("%s begins, and takes about %d min", p.name, p.minutes)
 	var out bytes.Buffer
 	cmd := exec.Command("sh", "-c", p.command)
 	cmd.Env = append(os.Environ(), "GOFLAGS="+strings.TrimSpace(os.Getenv("GOFLAGS")+" -count=1"), "MAKEFLAGS=")
+	cmd.Env = append(cmd.Env, "MEASURE_TARGETS=report")
 	if p.kind == "computes" {
 		// On a virtual clock few goroutines are ready at a time, and waking threads for them can double the cost.
 		cmd.Env = append(cmd.Env, fmt.Sprint("GOMAXPROCS=", max(1, runtime.GOMAXPROCS(0)/2)))
@@ -146,14 +151,19 @@ func (p part) measure(origin string) error {
 	began := time.Now()
 	failed := cmd.Run()
 	log.Printf("%s has ended after %v", p.name, time.Since(began).Round(time.Second))
-	result := strings.ReplaceAll(table(out.String()), "v0.7.0", "`hashicorp/memberlist`")
+	output := strings.ReplaceAll(out.String(), "v0.7.0", "`hashicorp/memberlist`")
+	result := table(output)
 	if result == "" {
 		return fmt.Errorf("%s: %w", p.name, cmp.Or(failed, errors.New("the command has printed no table")))
 	}
 	result = fmt.Sprintf("\n%s\nMeasured on %s: %s.", result, began.UTC().Format(time.DateOnly), origin)
 	if failed != nil {
 		failed = fmt.Errorf("%s: %w", p.name, failed)
-		result += " **The command failed**: a figure misses its target, or the table is not complete."
+		result += " **The command failed**, so the table may be incomplete or wrong."
+	}
+	for _, message := range missedTarget.FindAllString(output, -1) {
+		failed = errors.Join(failed, fmt.Errorf("%s: %s", p.name, message))
+		result += "\n\n" + message
 	}
 	if slices.Contains(checks, p) {
 		return failed

@@ -53,3 +53,38 @@ func TestCheckFailsWithItsCommandAndNeedsNoPage(t *testing.T) {
 		}
 	}
 }
+
+func TestPageTellsAMissedTargetFromABrokenRun(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip(err)
+	}
+	t.Chdir(t.TempDir())
+	if err := os.Mkdir("docs", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	const (
+		empty   = "<!-- p: made by make measure (quiet, 1 min) -->\n\n    command\n<!-- end of p -->"
+		figures = `printf '| | a |\n|---|--:|\n| x | 1 |\n'`
+		message = "Missed target: x. The target is 2; measured 2.06."
+		miss    = "; echo '" + message + `'; test "$MEASURE_TARGETS" = report`
+		broken  = " **The command failed**, so the table may be incomplete or wrong."
+	)
+	for command, notes := range map[string]string{
+		figures:                    "",
+		figures + miss:             "\n\n" + message,
+		figures + "; false":        broken,
+		figures + miss + "; false": broken + "\n\n" + message,
+	} {
+		if err := os.WriteFile(page, []byte(empty), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		err := part{name: "p", command: command}.measure("origin")
+		if (err == nil) != (notes == "") {
+			t.Errorf("%s: %v", command, err)
+		}
+		text, err := os.ReadFile(page)
+		if !strings.HasSuffix(string(text), "origin."+notes+"\n<!-- end of p -->") {
+			t.Errorf("%s writes\n%s\n(%v)", command, text, err)
+		}
+	}
+}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/serf"
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 var full = flag.Bool("full", false, "measure the figures in full")
@@ -73,11 +74,16 @@ func measure(t *testing.T, m method, l load, kinds ...*kind) (f figures) {
 
 const header = "| | until all have it, median | 99th percentile | missed | bytes | CPU time |\n|---|--:|--:|--:|--:|--:|"
 
-func printRow(t *testing.T, what string, l load, us, them figures) {
+// label returns the name of a row with this load.
+func (l load) label(what string) string {
 	if l.loss > 0 {
 		what += fmt.Sprintf(", %.0f %% loss", 100*l.loss)
 	}
-	row := "| " + what + " |"
+	return what
+}
+
+func printRow(t *testing.T, what string, l load, us, them figures) {
+	row := "| " + l.label(what) + " |"
 	for i, cell := range us.cells() {
 		row += fmt.Sprintf(" %s / %s |", cell, them.cells()[i])
 	}
@@ -100,9 +106,7 @@ func compare(t *testing.T, what string, l load, m method) (us figures) {
 		us = measure(t, m, l, ours)
 		printRow(t, what, l, us, them)
 		const luck = 3 // the counts are small
-		if us.missed > them.missed/10+luck {
-			t.Errorf("%+v: %d missed, more than a tenth of Serf's %d", l, us.missed, them.missed)
-		}
+		target.AtMost(t, l.label(what)+", missed", them.missed/10+luck, us.missed)
 	}
 	return us
 }
@@ -247,14 +251,21 @@ func TestFigures1000EventsASecond(t *testing.T) {
 		us := measure(t, measureEvents, l, ours)
 		them = measure(t, measureEvents, l, theirs)
 		printRow(t, "1,000 events a second", l, us, them)
-		if us.missed > 0 || us.alarms > 0 || *full && (us.most > time.Second || us.bytes >= mostBytes) {
-			t.Errorf("%+v: %+v", l, us)
+		what := l.label("1,000 events a second")
+		target.AtMost(t, what+", missed", 0, us.missed)
+		target.AtMost(t, what+", false alarms", 0, us.alarms)
+		if *full {
+			target.AtMost(t, what+", 99th percentile", time.Second, us.most)
+		}
+		if *full && us.bytes >= mostBytes {
+			target.Missed(t, what+", bytes", fmt.Sprint("less than ", mostBytes), math.Round(us.bytes))
 		}
 	}
 	mixed := measure(t, measureEvents, l, ours, theirs)
 	printRow(t, "the same, half of ours replaced by Serf", l, mixed, them)
-	if mixed.alarms > 0 || *full && mixed.missed > them.missed {
-		t.Errorf("%+v: mixed %+v, Serf alone %+v", l, mixed, them)
+	target.AtMost(t, "half replaced by Serf, false alarms", 0, mixed.alarms)
+	if *full {
+		target.AtMost(t, "half replaced by Serf, missed", them.missed, mixed.missed)
 	}
 }
 
@@ -266,15 +277,13 @@ func TestFiguresOutageInAFlood(t *testing.T) {
 	us := measure(t, measureOutage, l, ours)
 	fmt.Fprintln(t.Output(), header)
 	printRow(t, "1,000 events a second, 2 s outage", l, us, measure(t, measureOutage, l, theirs))
-	if us.missed > 0 {
-		t.Errorf("%+v", us)
-	}
+	target.AtMost(t, "2 s outage, missed", 0, us.missed)
 }
 
 // With loss, Serf misses 54 ± 7 answers in the ordinary run, and this library one.
 func TestFiguresQueries(t *testing.T) {
 	us := compare(t, "the answers to a query", sized(load{10, 30, apart, 0}, load{100, 10, apart, 0}), measureQueries)
-	if *full && us.all > time.Second {
-		t.Errorf("all answers have come after %v", us.all)
+	if *full {
+		target.AtMost(t, "all answers to a query, 20 % loss", time.Second, us.all)
 	}
 }

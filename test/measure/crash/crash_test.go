@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 var runs = flag.Int("runs", 0, "clusters for each figure of TestTable; 0 skips it")
@@ -53,8 +55,12 @@ func TestTable(t *testing.T) {
 			}
 			median, most := times[len(times)/2], slices.Max(times)
 			row += fmt.Sprintf(" %.2f s (%.2f s) |", median.Seconds(), most.Seconds())
-			if l == ours && (most > targetMost || tc.killed == 1 && median > targetMedian) {
-				t.Errorf("%d of %d killed: the times %v miss the targets", tc.killed, tc.members, times)
+			if l == ours {
+				what := fmt.Sprintf("%d of %d killed", tc.killed, tc.members)
+				target.AtMost(t, what+", worst run", targetMost, most)
+				if tc.killed == 1 {
+					target.AtMost(t, what+", median", targetMedian, median)
+				}
 			}
 		}
 		fmt.Println(row)

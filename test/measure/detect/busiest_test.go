@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 // inbound is what the others send to one member, including what is lost, and the calls of its LocalState.
@@ -51,10 +52,10 @@ func (c *cluster) stopFor(name string, d time.Duration) {
 // busiestSecond raises most to what the member gets in any second of the fault, and of the 10 s after it.
 func (tr trouble) busiestSecond(c *cluster, most *inbound) {
 	const perSecond = 10
-	target := c.nodes[tr.member]
+	faulty := c.nodes[tr.member]
 	var states atomic.Uint64
 	c.traffic = func(n *node) traffic {
-		if n != target {
+		if n != faulty {
 			return traffic{}
 		}
 		return traffic{localState: func() { states.Add(1) }}
@@ -63,12 +64,12 @@ func (tr trouble) busiestSecond(c *cluster, most *inbound) {
 	time.Sleep(10 * time.Second)
 	var over atomic.Bool
 	go func() {
-		tr.play(c, target.name)
+		tr.play(c, faulty.name)
 		time.Sleep(10 * time.Second)
 		over.Store(true)
 	}()
 	for samples := []inbound(nil); !over.Load(); time.Sleep(time.Second / perSecond) {
-		stats := c.network.StatsTo(target.name)
+		stats := c.network.StatsTo(faulty.name)
 		now := inbound{stats.Sent, stats.Dials, states.Load()}
 		samples = append(samples, now)
 		before := samples[max(0, len(samples)-1-perSecond)]
@@ -95,7 +96,7 @@ func TestBusiestMember(t *testing.T) {
 				limit.packets = max(limit.packets, 600)
 			}
 			if us.packets > limit.packets || us.connections > limit.connections || us.states > limit.states {
-				t.Errorf("%s: %v in one second, want %v at most", what, us, limit)
+				target.Missed(t, what, limit, us)
 			}
 		}
 	}

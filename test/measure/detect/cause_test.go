@@ -11,6 +11,7 @@ import (
 
 	ours "github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 var picture = flag.String("picture", "", "file to which TestByCause writes its result for 128 members, as SVG")
@@ -106,9 +107,10 @@ func TestByCause(t *testing.T) {
 		us, them := byCause(t, wired, n), byCause(t, incumbent, n)
 		for i, why := range causes {
 			row(t, fmt.Sprintf("%s: all of %d members know", why.name, n), us[i].took, them[i].took)
-			if us[i].took.most() > why.target || us[i].deaths > 0 || us[i].loads.mean().packets > mostPackets*them[i].loads.mean().packets {
-				t.Errorf("%s, %d members: %+v, v0.7.0 %+v; the targets are %v, no false positive, %v times the packets", why.name, n, us[i], them[i], why.target, mostPackets)
-			}
+			what := fmt.Sprintf("%s among %d", why.name, n)
+			target.AtMost(t, what+", worst run", why.target, us[i].took.most())
+			target.AtMost(t, what+", false positives", 0, us[i].deaths)
+			target.AtMost(t, what+", packets", mostPackets*them[i].loads.mean().packets, us[i].loads.mean().packets)
 		}
 		if *picture != "" && n == 128 {
 			if err := os.WriteFile(*picture, bars(us, them), 0o644); err != nil {

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 // TestJoinStorm lets all members join through one seed within 100 ms. The traffic of both libraries counts for
@@ -68,8 +70,9 @@ func TestChurn(t *testing.T) {
 	row(t, what+": wrong entries meanwhile", fmt.Sprintf("%.2f %%", us.percentWrong()), fmt.Sprintf("%.2f %%", them.percentWrong()))
 	row(t, what+": reconverged", us.took, them.took)
 	compareTraffic(t, what, us.loads, them.loads)
-	if us.percentWrong() > them.percentWrong() || us.took.most() == never {
-		t.Errorf("%s: more wrong entries than with v0.7.0, or some stay wrong", what)
+	target.AtMost(t, what+", wrong entries in %", them.percentWrong(), us.percentWrong())
+	if us.took.most() == never {
+		target.Missed(t, what, "convergence in each run", us.took)
 	}
 }
 

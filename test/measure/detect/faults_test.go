@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 // withoutStreams marks a scenario with DisableTcpPings. Faults.Loss spares streams,
@@ -33,11 +34,11 @@ func TestLoss(t *testing.T) {
 		}
 		row(t, what+": false positives", us.deaths, them.deaths)
 		compareTraffic(t, what, us.loads, them.loads)
-		if us.loads.mean().bytes > mostPackets*them.loads.mean().bytes {
-			t.Errorf("%s: more than %v times the bytes of v0.7.0", what, mostPackets)
-		}
-		if tt.loss <= 0.2 && us.deaths > 0 || *full && them.deaths > 0 && 20*us.deaths > them.deaths {
-			t.Errorf("%s: too many false positives", what)
+		target.AtMost(t, what+", bytes", mostPackets*them.loads.mean().bytes, us.loads.mean().bytes)
+		if tt.loss <= 0.2 {
+			target.AtMost(t, what+", false positives", 0, us.deaths)
+		} else if *full && them.deaths > 0 {
+			target.AtMost(t, what+", false positives", them.deaths/20, us.deaths)
 		}
 	}
 }
@@ -97,11 +98,15 @@ func TestHalfDeaf(t *testing.T) {
 			limit = mostPacketsWhileHidden
 		}
 		compareTrafficWithin(t, what, us.loads, them.loads, limit)
-		if us.healthy > 0 || !tt.useless && us.sick > 0 {
-			t.Errorf("%s: too many events", what)
+		target.AtMost(t, what+", events about healthy members", 0, us.healthy)
+		events := 0
+		if tt.useless {
+			events = n - 1
+			// internal/sim holds the 10 s, with fixed seeds.
+			target.AtMost(t, what+", seconds listed", 20, us.listed*lasts.Seconds())
 		}
-		if tt.useless && (us.sick != n-1 || us.listed*lasts.Seconds() > 20) { // internal/sim holds the 10 s, with fixed seeds
-			t.Errorf("%s: the target is one event at each member, within 20 s", what)
+		if us.sick != events {
+			target.Missed(t, what+", events about the sick one", events, us.sick)
 		}
 	}
 }
@@ -200,8 +205,12 @@ func TestCutOff(t *testing.T) {
 			row(t, what+": reports of its death", mean(us.sick), mean(them.sick))
 		}
 		compareTraffic(t, what, us.loads, them.loads)
-		if us.others > 0 || off < time.Minute && (us.declared+us.sick > 0 || us.back.most() > 0) || us.back.most() > 3*time.Second && us.declared == 0 {
-			t.Errorf("%s: %+v", what, us)
+		target.AtMost(t, what+", false positives at the others", 0, us.others)
+		if off < time.Minute {
+			target.AtMost(t, what+", leave events at it or about it", 0, us.declared+us.sick)
+			target.AtMost(t, what+", reconverged", 0, us.back.most())
+		} else if us.declared == 0 {
+			target.AtMost(t, what+", reconverged", 3*time.Second, us.back.most())
 		}
 	}
 }
@@ -239,7 +248,7 @@ func TestPartition(t *testing.T) {
 		row(t, what+": reconverged", us.took, them.took)
 		compareTrafficWithin(t, what, us.loads, them.loads, tt.packets)
 		if us.took.most() > tt.target {
-			t.Errorf("%s: the target is %v", what, tt.target)
+			target.Missed(t, what+", worst run", secs(tt.target), secs(us.took.most()))
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 // TestLifeguardInterval is one cell of the interval experiment in section V of the Lifeguard paper. Some members
@@ -59,10 +61,10 @@ func TestLifeguardInterval(t *testing.T) {
 	row(t, what+": false positives", cell(us), cell(them))
 	row(t, what+": false positives, with `PauseTolerance` 1.5 s", quick.all, "")
 	compareTraffic(t, what, us.loads, them.loads)
-	if us.atHealthy > 0 || 15*us.all > them.all {
-		t.Errorf("%d false positives, %d at healthy members; v0.7.0 has %d", us.all, us.atHealthy, them.all)
-	}
-	if k := len(them.deaths); k*quick.all > them.all || k*quick.atHealthy > them.atHealthy {
-		t.Errorf("with PauseTolerance: %d false positives, %d at healthy members; v0.7.0 has %d and %d in %d runs", quick.all, quick.atHealthy, them.all, them.atHealthy, k)
-	}
+	target.AtMost(t, what+", false positives in all runs", them.all/15, us.all)
+	target.AtMost(t, what+", false positives at healthy members", 0, us.atHealthy)
+	what += ", with `PauseTolerance`"
+	theirRuns := len(them.deaths)
+	target.AtMost(t, what+", false positives", them.all/theirRuns, quick.all)
+	target.AtMost(t, what+", false positives at healthy members", them.atHealthy/theirRuns, quick.atHealthy)
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 // missedChanges happen while one member is cut off. The cluster does not track metadata, so that
@@ -82,7 +84,7 @@ func TestMissedUpdates(t *testing.T) {
 			slices.Sort(us)
 			checked := sized(us.median(), us[len(us)-1-len(us)/20])
 			if checked > out.target || us.most() == never {
-				t.Errorf("%s: the target is %v", what, out.target)
+				target.Missed(t, what, secs(out.target), secs(checked)+", and at worst "+secs(us.most()))
 			}
 		}
 	}

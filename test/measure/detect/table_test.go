@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 var (
@@ -139,7 +141,6 @@ func compareTraffic(t *testing.T, what string, us, them loads) {
 func compareTrafficWithin(t *testing.T, what string, us, them loads, limit float64) {
 	t.Helper()
 	row(t, what+": traffic", us, them)
-	if most := limit + sized(noise, 0); us.mean().packets > most*them.mean().packets {
-		t.Errorf("%s: more than %.1f times the packets of v0.7.0", what, most)
-	}
+	most := limit + sized(noise, 0)
+	target.AtMost(t, what+", packets", most*them.mean().packets, us.mean().packets)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/test/internal/program"
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 var (
@@ -89,9 +90,8 @@ func TestIdle(t *testing.T) {
 	atMost := func(kind string, times float64, other string, n int) {
 		got := used[place{kind, n}].micros / used[place{other, n}].micros
 		t.Logf("%v: %.2f times the time of %s", place{kind, n}, got, other)
-		if !(got <= times) {
-			t.Errorf("want %.2f times at most", times)
-		}
+		what := fmt.Sprintf("%s among %d, CPU time relative to %s", kind, n, other)
+		target.AtMost(t, what, times, got)
 	}
 	for _, n := range members {
 		atMost(library, 1.5, floor, n)
@@ -101,7 +101,8 @@ func TestIdle(t *testing.T) {
 		atMost(ourAgent, 2, floor, n)
 		atMost(ourAgent, 1.0/3, serfAgent, n)
 		if got := used[place{ourAgent, n}].megabytes; got >= 5 {
-			t.Errorf("%v: %.1f MB of its own, want less than 5", place{ourAgent, n}, got)
+			what := fmt.Sprintf("%s among %d, own memory", ourAgent, n)
+			target.Missed(t, what, "less than 5 MB", fmt.Sprintf("%.1f MB", got))
 		}
 	}
 	atMost(library, 0.5, original, together)

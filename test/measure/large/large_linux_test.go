@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/test/internal/program"
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 var (
@@ -88,7 +89,8 @@ func TestTable(t *testing.T) {
 					fmt.Printf("| %s | %s |\n", r.name, r.cell)
 				}
 				if len(reports) > 0 && library.flags == nil {
-					t.Errorf("%d false positives; the first: %s; the last: %s", len(reports), reports[0], reports[len(reports)-1])
+					t.Logf("the first false positive: %s; the last: %s", reports[0], reports[len(reports)-1])
+					target.Missed(t, column+", false positives after the start", 0, len(reports))
 				}
 			})
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/test/internal/program"
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 func TestMain(m *testing.M) { program.Main(m) }
@@ -65,8 +66,8 @@ func TestServiceTable(t *testing.T) {
 				t.FailNow()
 			}
 			line += fmt.Sprintf(" "+row.format+" ("+row.format+") |", values[*runs/2], values[*runs-1])
-			if j == 0 && values[*runs-1] > row.goal {
-				t.Errorf("%s: %v, and the goal is %v", row.name, values, row.goal)
+			if j == 0 {
+				target.AtMost(t, row.name+", worst run", row.goal, values[*runs-1])
 			}
 		}
 		fmt.Println(line)

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 var runs = flag.Int("runs", 0, "print the table, with this many `runs` of each fault")
@@ -84,18 +86,15 @@ func TestBesideEtcd(t *testing.T) {
 		}
 		// The random phases scatter the times. With equal speed, a row fails in about one table of 300.
 		slower, standardError := ours[i].mean()-theirs[i].mean(), math.Hypot(ours[i].standardError(), theirs[i].standardError())
-		if slower > 3*standardError {
-			t.Errorf("%s: view is %.2f s slower than etcd", f.name, slower)
-		}
+		target.AtMost(t, f.name+", seconds behind etcd", 3*standardError, slower)
 		table += fmt.Sprintf("| %s: the next leader runs | %v | %v | %+.2f ± %.2f s |\n", f.name, ours[i], theirs[i], slower, 2*standardError)
 	}
 	for i, f := range faults {
 		if f.signal != syscall.SIGKILL {
 			continue
 		}
-		if slices.Max(views[i]) > viewTarget || slices.Max(ours[i]) > leadTarget {
-			t.Errorf("%s: want the view in %v s and a leader in %v s, got\n%.2f and\n%.2f", f.name, viewTarget, leadTarget, []float64(views[i]), []float64(ours[i]))
-		}
+		target.AtMost(t, f.name+", seconds until the next view", viewTarget, slices.Max(views[i]))
+		target.AtMost(t, f.name+", seconds until the next leader", leadTarget, slices.Max(ours[i]))
 		table += fmt.Sprintf("| %s: all have the next view | %v | | |\n", f.name, views[i])
 	}
 	if owns != "false" {

@@ -4,11 +4,14 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 var grayFor = flag.Duration("gray.for", 0, "how long the faults of TestGrayFailures last; 0 skips it")
@@ -169,7 +172,7 @@ func playGrayRows(t *testing.T, grayRows []grayRow, setup graySetup, libraries .
 				}
 				clusters.Wait()
 				if goal := row.goal(us, them, kept); goal != "" {
-					t.Error("the goal is:", goal)
+					target.Missed(t, row.what, strconv.Quote(goal), grayFigures(us))
 				}
 				if !us.listed.stays {
 					t.Error("the member is missing after the repair")
@@ -181,6 +184,14 @@ func playGrayRows(t *testing.T, grayRows []grayRow, setup graySetup, libraries .
 	}
 	rows.Wait()
 	return strings.Join(lines, "")
+}
+
+// grayFigures describes what the goals look at.
+func grayFigures(r grayRecord) string {
+	out, back := r.listed.times()
+	return fmt.Sprintf("%d leave events, %d false positives, out after %s, back after %s, "+
+		"in the ring for %v (%.0f %% after the first 10 s), %.2f packets, hidden: %t",
+		r.leaves, r.others, out, back, r.routed, 100*r.learned, r.packets, r.hidden)
 }
 
 func grayLine(what string, us, them, kept grayRecord) string {

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/swimguard/memberlist/test/internal/program"
+	"github.com/swimguard/memberlist/test/internal/target"
 )
 
 func main() {
@@ -77,15 +78,21 @@ func run(rounds int, pattern string) error {
 		}
 	}
 	fmt.Println("| | this library | v0.7.0 | ratio |\n|---|--:|--:|--:|")
-	var missed []error
+	var missed []string
 	for _, r := range chosen {
 		ours, theirs := median(both[0].of(r), rounds), median(both[1].of(r), rounds)
 		fmt.Printf("| %s | %s | %s | %s× |\n", r.what, withUnit(ours, r.unit), withUnit(theirs, r.unit), threeDigits(theirs/ours))
 		if most, ok := targets[r.benchmark]; ok && ours > most*theirs {
-			missed = append(missed, fmt.Errorf("%s: %.2f of v0.7.0's figure; the target is %v at most", r.what, ours/theirs, most))
+			missed = append(missed, target.Message(r.what, "a ratio of "+threeDigits(1/most), threeDigits(theirs/ours)))
 		}
 	}
-	return errors.Join(missed...)
+	for _, message := range missed {
+		log.Print(message)
+	}
+	if len(missed) > 0 && target.Enforced() {
+		return errors.New("not all targets are met")
+	}
+	return nil
 }
 
 func (l *library) of(r row) []float64 { return l.figures[[2]string{r.benchmark, r.unit}] }
