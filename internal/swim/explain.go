@@ -105,6 +105,9 @@ func (e Evidence) String() string {
 	case EvidenceDeclared:
 		return "reported as failed by " + e.From
 	case EvidenceExpired:
+		if e.N == 1 {
+			return "did not refute in time, with 1 confirmation"
+		}
 		return fmt.Sprintf("did not refute in time, with %d confirmations", e.N)
 	case EvidenceLastLook:
 		return "pinged a last time, for " + d

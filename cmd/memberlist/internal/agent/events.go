@@ -72,7 +72,11 @@ func (l Line) Format(layout string) string {
 
 func (a *Agent) openOutput() {
 	out := newSpool(a.process.Out, func(n int) {
-		a.print(Line{Event: status.Event{Event: "lost", Text: fmt.Sprintf("%d lines were not read in time", n)}})
+		text := fmt.Sprintf("%d lines were not read in time", n)
+		if n == 1 {
+			text = "1 line was not read in time"
+		}
+		a.print(Line{Event: status.Event{Event: "lost", Text: text}})
 	})
 	a.onClose(out.close)
 	a.process.Out = out
