@@ -18,7 +18,7 @@ import (
 
 var infoVerb = verb{
 	name: "info", summary: "show the agent's health and load, and settings that differ", timeout: usualTimeout,
-	help:   "Shows the agent's problems, each with a remedy, its load, and the failed members.\nIt also compares the member list and the settings with other members, and names those\nthat differ.",
+	help:   "Shows the agent's problems with their remedies, its load, and suspect and failed members.\nIt also compares the member list and the settings with other members, and names those\nthat differ.",
 	define: func(*flag.FlagSet) action { return runInfo },
 }
 
@@ -37,13 +37,9 @@ func runInfo(c *client, _ []string) error {
 	if err := cmp.Or(errOwn, errSettings, errMembers); err != nil {
 		return err
 	}
-	failed := []string{}
-	for _, m := range members {
-		if m.State == "failed" {
-			failed = append(failed, m.Name)
-		}
-	}
-	all := map[string]any{"node": node, "settings": settings, "failed": failed}
+	failed := namesInState(members, "failed")
+	suspect := namesInState(members, "suspect")
+	all := map[string]any{"node": node, "settings": settings, "failed": failed, "suspect": suspect}
 	if isAgent {
 		all["agent"] = own
 	}
@@ -52,8 +48,11 @@ func runInfo(c *client, _ []string) error {
 	}
 
 	rows := [][]string{{"member", node.Status}}
+	if len(suspect) > 0 {
+		rows = append(rows, namesRow("suspect", suspect))
+	}
 	if len(failed) > 0 {
-		rows = append(rows, []string{"failed", display.Count(len(failed), "other member") + ": " + human.Names(failed)})
+		rows = append(rows, namesRow("failed", failed))
 	}
 	rows = append(rows, []string{"view", agreement(node.Info, settings)})
 	if isAgent {
@@ -68,6 +67,20 @@ func runInfo(c *client, _ []string) error {
 		c.printDifferences(name, settings.Values[name])
 	}
 	return nil
+}
+
+func namesInState(members []status.Member, state string) []string {
+	names := []string{} // not null in JSON
+	for _, m := range members {
+		if m.State == state {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+func namesRow(state string, names []string) []string {
+	return []string{state, display.Count(len(names), "other member") + ": " + human.Names(names)}
 }
 
 func agentRows(node status.Info, own agent.Info) [][]string {

@@ -29,7 +29,8 @@ var memberOrders = map[string]func(a, b status.Member) int{
 
 var membersVerb = verb{
 	name: "members", summary: "list the members with state, round trip, loss and tags", timeout: usualTimeout,
-	help: "Lists the members, also those that have failed or left in the last 24 hours.\nRTT and LOSS come from the agent's own last probes of each member.",
+	help:         "Lists the members, also those that have failed or left in the last 24 hours.\nRTT and LOSS come from the agent's own last probes of each member.",
+	extraArgHint: "; filter with -name, -state or -tag",
 	define: func(fs *flag.FlagSet) action {
 		var filter memberFilter
 		filter.addFlags(fs)
@@ -64,7 +65,7 @@ var membersVerb = verb{
 				c.printMembers(members, states)
 			}
 			if states["alive"] < expect {
-				return exitError{exitNo, fmt.Sprintf("%d of %d expected members are alive", states["alive"], expect)}
+				return exitError{exitNo, fmt.Sprintf("%d of %s are alive", states["alive"], display.Count(expect, "expected member"))}
 			}
 			return nil
 		}

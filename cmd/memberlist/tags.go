@@ -11,7 +11,8 @@ import (
 
 var tagsVerb = verb{
 	name: "tags", summary: "show or change the agent's tags", timeout: time.Minute,
-	help: "Changes the agent's tags and prints them. A change stays until the configuration\nchanges that tag. Without -tags-file, a restart undoes it too.",
+	help:         "Changes the agent's tags and prints them. A change stays until the configuration\nchanges that tag. Without -tags-file, a restart undoes it too.",
+	extraArgHint: "; use -set KEY=VALUE or -delete KEY",
 	define: func(fs *flag.FlagSet) action {
 		var r agent.TagsRequest
 		fs.Var(&r.Set, "set", "add or change a tag: `key=value`; may be repeated")

@@ -18,6 +18,7 @@ type verb struct {
 	name, summary string
 	args, help    string        // for "memberlist help"
 	least, most   int           // number of arguments
+	extraArgHint  string        // follows the error for an unexpected argument
 	timeout       time.Duration // the default of -timeout; 0 if the verb asks no agent
 	noJSON        bool          // the verb has no -json, or adds its own
 	groups        []flagGroup   // the order of the flags in the help; nil: by name
@@ -59,7 +60,7 @@ func (v verb) run(words []string, std streams) error {
 	case err != nil:
 		return usagef("%v", err)
 	case len(args) > v.most:
-		return usagef("unexpected argument %q", args[v.most])
+		return usagef("unexpected argument %q%s", args[v.most], v.extraArgHint)
 	case len(args) < v.least:
 		return usagef("an argument is missing: memberlist %s %s", v.name, v.args)
 	default:

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/keyfile"
@@ -65,7 +64,7 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 		return nil, err
 	}
 	if len(o.ignored) > 0 && !asSerf {
-		return nil, fmt.Errorf("unexpected argument %q", o.ignored[0])
+		return nil, fmt.Errorf("unexpected argument %q%s", o.ignored[0], strayHint(o.ignored[0]))
 	}
 	for _, dir := range o.serf.skipped {
 		if names := unreadIn(dir); len(names) > 0 {
@@ -179,7 +178,7 @@ func CheckVariables(fs *flag.FlagSet, environ []string) error {
 			if own := serfFlags[cmp.Or(serfKeys[typed], strings.ReplaceAll(typed, "_", "-"))]; own != "" {
 				return fmt.Errorf("unknown variable %s; use %s", name, variableOf(own))
 			}
-			return fmt.Errorf("unknown variable %s%s", name, cmp.Or(display.Hint(variablePrefix+"%s", rest, known),
+			return fmt.Errorf("unknown variable %s%s", name, cmp.Or(option.Hint(variablePrefix+"%s", rest, known),
 				"; unset or rename it, because the agent takes this prefix for its settings"))
 		}
 	}
@@ -250,7 +249,7 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 			for _, name := range option.Names(l.flags) {
 				known = append(known, name, strings.ReplaceAll(name, "-", "_"))
 			}
-			return fmt.Errorf("%s: unknown key %q%s", path, key, display.Hint("%q", key, known))
+			return fmt.Errorf("%s: unknown key %q%s", path, key, option.Hint("%q", key, known))
 		case isSingle(f) && len(values) > 1:
 			return fmt.Errorf("%s: %s takes one value", path, key)
 		case len(values) == 0:

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/usertext"
 )
@@ -37,7 +36,7 @@ func Parse(fs *flag.FlagSet, words []string) (args []string, err error) {
 			name, _, _ = strings.Cut(name, " ")
 			return nil, fmt.Errorf("%w: -%s and what follows it are one word; leave out the quotes around both", ErrUnknown, name)
 		case f == nil:
-			return nil, fmt.Errorf("%w -%s%s", ErrUnknown, name, display.Hint("-%s", name, Names(fs)))
+			return nil, fmt.Errorf("%w -%s%s", ErrUnknown, name, Hint("-%s", name, Names(fs)))
 		case hasText:
 		case IsSwitch(f):
 			text = "true"

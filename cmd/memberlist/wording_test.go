@@ -1,0 +1,81 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/swimguard/memberlist/status"
+)
+
+// printedBy returns what a command prints on both outputs, if the agent lists these members.
+func printedBy(command string, members ...status.Member) string {
+	var out strings.Builder
+	answers := fixedAnswers{"/v1/members": members}
+	run(strings.Fields(command), streams{out: &out, err: &out, transport: answers})
+	return out.String()
+}
+
+func TestUsageErrorsNameTheRightFlag(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("a.json", []byte(`{"seeds": ["a"]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for command, want := range map[string]string{
+		"tags role=web":        "use -set KEY=VALUE",
+		"tags -tag role=web":   "use -set",
+		"tags -remove role":    "use -delete",
+		"members failed":       "-state",
+		"members -addr a":      "use -agent",
+		"members -seeds a":     "unknown flag -seeds\n",
+		"query q -node a":      "use -member",
+		"simulate -nodes 5":    "use -n",
+		"debug -output a":      "use -o",
+		"agent -seeds a":       "use -join",
+		"agent -addr a":        "use -bind",
+		"agent -cluster a":     "use -label",
+		"agent -verbose":       "use -log",
+		"agent 127.0.0.1:7946": "use -join",
+		"agent role=web":       "use -tag",
+		"agent -config a.json": `use "join"`,
+	} {
+		if got := printedBy(command); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q in it", command, got, want)
+		}
+	}
+	t.Setenv("MEMBERLIST_SEEDS", "a")
+	if got := printedBy("agent -print-config"); !strings.Contains(got, "use MEMBERLIST_JOIN") {
+		t.Errorf("MEMBERLIST_SEEDS: got %q", got)
+	}
+}
+
+func TestInfoNamesSuspects(t *testing.T) {
+	members := []status.Member{
+		{Name: "a", State: "alive"},
+		{Name: "b", State: "suspect"},
+		{Name: "c", State: "failed"},
+	}
+	for _, tt := range []struct {
+		command string
+		members []status.Member
+		want    string
+	}{
+		{"info", members, "suspect   1 other member: b\nfailed    1 other member: c\n"},
+		{"info", members[:1], "member\nview"},
+		{"info -json", members, `"suspect":["b"]`},
+		{"info -json", members, `"failed":["c"]`},
+		{"info -json", members[:1], `"suspect":[]`},
+	} {
+		got := printedBy(tt.command+" -agent http://a", tt.members...)
+		if !strings.Contains(got, tt.want) {
+			t.Errorf("%s: got %q, want %q in it", tt.command, got, tt.want)
+		}
+	}
+}
+
+func TestOneExpectedMemberIsSingular(t *testing.T) {
+	got := printedBy("members -expect 1 -agent http://a")
+	if !strings.Contains(got, "0 of 1 expected member ") {
+		t.Errorf("got %q", got)
+	}
+}
