@@ -3,6 +3,10 @@ package broadcast
 import "slices"
 
 // backlog has the messages that wait for Options.Receive, the oldest first.
+//
+// Direct messages overtake them if there are over 32. From longBacklog on, the senders slow down to
+// 200 packets a second, which hold 200 messages of 1,000 bytes, or about 5,000 of 20 bytes. Beyond
+// keepBytes, counted by record.cost, further messages cause Missed.
 type backlog struct {
 	records []*record
 	bytes   int

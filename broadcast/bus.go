@@ -19,24 +19,18 @@ var ErrQueueFull = errors.New("broadcast: the queue is full")
 // Options has the program's functions. Each may be nil, and may call any method. Like delegates, they may be called
 // before Create has returned, and at the same time as each other.
 type Options struct {
-	// Receive gets a message of another member, and may keep it. The calls come one at a time,
-	// where those of Delegate.NotifyMsg do, so a slow call delays both. Further messages wait in
-	// Stats.Backlog, and direct messages overtake them if there are over 32. From 8,000 on, the
-	// senders slow down to 200 packets a second, which hold 200 messages of 1,000 bytes, or about
-	// 5,000 of 20 bytes. If Receive is slower still, the backlog fills: beyond 16 MiB, counting 240
-	// bytes and the sender's name with each message, further ones cause Missed.
+	// Receive gets a message of another member, and may keep it. The calls come one at a time, and
+	// a slow one also delays Delegate.NotifyMsg. Further messages wait in Stats.Backlog. A long
+	// backlog slows down all senders, and a full one causes Missed, so return quickly.
 	Receive func(from string, msg []byte)
 
-	// Missed says that at least one message of the member from cannot be repaired, usually because this node or the sender was cut
-	// off for over a minute, or because Receive is too slow. Only messages sent after this node's Create count. The call comes within 30 s after the
-	// members reach each other again, also if the sender has stopped by then.
+	// Missed reports that one or more messages of the member from are lost for good, after a pause
+	// or partition, heavy packet loss or a slow Receive. It cannot say which ones, so discard or
+	// reload all that they could have changed: a cache clears itself. Later messages arrive as
+	// usual, and Receive may run during the call.
 	//
-	// Shorter faults can cause Missed too, for up to 3 minutes (5 with WAN timing): a pause or
-	// partition of over 10 s, a join of over 30 s, or a sender that stops within a minute of a
-	// network fault. So can a receiver that is leaving or loses over 30 % of its UDP round trips,
-	// and a sender that loses over 95 % of them and has lossy TCP (70 % with DisableTcpPings).
-	//
-	// Losses are detected for the current members and the last 2,048 former senders.
+	// Only messages sent after this node's Create count. After an outage, the call comes within
+	// 30 s of when the members reach each other again, even if the sender has stopped.
 	Missed func(from string)
 }
 
@@ -134,7 +128,9 @@ func (b *Bus) MaxSize() int { return b.core.room - recordOverhead - len(b.core.o
 // is alone keeps the message for a minute, and tries to reach the members that it has declared dead. If no member gets
 // the message in that time, those that the node joins later count it as missed.
 //
-// The error matches ErrQueueFull, memberlist.ErrMessageTooLarge or memberlist.ErrShutdown, and then nothing is sent.
+// After an error nothing is sent. If it matches [ErrQueueFull], try again later. If it matches
+// [memberlist.ErrMessageTooLarge], msg is longer than [Bus.MaxSize]: send a key by which the
+// members fetch the data. After Shutdown the error is [memberlist.ErrShutdown].
 func (b *Bus) Send(msg []byte) error {
 	if len(msg) > b.MaxSize() {
 		return fmt.Errorf("%w: a broadcast of %d bytes, and the limit is %d", memberlist.ErrMessageTooLarge, len(msg), b.MaxSize())

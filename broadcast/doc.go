@@ -17,7 +17,8 @@
 // can delay for hours.
 //
 // A member that loses up to 80 % of its outbound packets (30 % with DisableTcpPings) still gets
-// each message within 30 s.
+// each message within 30 s. The manual has the limits on sizes and rates:
+// https://github.com/swimguard/memberlist/blob/main/docs/limits.md
 //
 // A node uses either this package or package serf, because both create the Memberlist.
 // All members should use this package: one that does not forwards nothing, and its Delegate gets the packets in

@@ -11,10 +11,10 @@ import (
 // confirmTime is enough for eight repeats of nine copies each.
 const confirmTime = 2 * time.Second
 
-// Flush waits until the messages of all earlier calls of Send have been given to the transport. If that fails, the
-// error is the cause of ctx, or memberlist.ErrShutdown. Then it waits until another member has confirmed them. After
-// 2 s it returns nil even if none has. A node that is alone waits for the members that it has declared dead, unless they
-// have not answered its recent messages either.
+// Flush waits until the messages of all earlier calls of Send have been given to the transport, and
+// then up to 2 s for another member to confirm them. It returns nil even if none does. If ctx ends
+// or the node is shut down before they are sent, the error is the cause of ctx or
+// [memberlist.ErrShutdown], and the messages may reach no member.
 //
 // Call Flush after the last Send, directly before Shutdown. Send and Flush also work after Leave.
 func (b *Bus) Flush(ctx context.Context) error {

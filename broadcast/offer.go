@@ -115,6 +115,7 @@ func (c *core) hasOffer(now time.Time) bool {
 
 // expectsClaim reports whether Flush should wait for a lost member. They may really be dead, and then a program that
 // flushes each message must not wait each time.
+// So Flush does not wait if they have not answered the recent messages either.
 func (c *core) expectsClaim() bool {
 	rounds := int(confirmTime / tickPause)
 	if c.offers.claimant != "" {

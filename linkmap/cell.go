@@ -132,7 +132,8 @@ func PairRequest(target string, age time.Duration) []byte {
 	return probelog.Request{Kind: probelog.Sample, Key: uint64(probelog.Hash(target)), MaxAge: age}.Encode()
 }
 
-// PairCell adds up the answer to a PairRequest, which has about 150 probes at most.
+// PairCell adds up the answer to a PairRequest, which has about 150 probes at most. It fails if got
+// is not such an answer.
 func PairCell(now time.Time, got []byte) (Cell, error) {
 	a, err := probelog.DecodeAnswer(probelog.Sample, got)
 	var probes []probe

@@ -66,7 +66,8 @@ type matrixRow struct {
 	roster []uint32
 }
 
-// Matrix returns the probes of a view. Members that had left by its end have no place.
+// Matrix returns the probes of a view. Members that had left by its end have no place. After
+// [ErrTooLarge], open fewer groups.
 func (m *Map) Matrix(v View) (*Matrix, error) {
 	x := &Matrix{Depth: m.depth, From: v.From, epoch: m.epoch, usual: m.usual.ranges}
 	index, rowOf := map[Place]int{}, make([]int, len(m.sources))

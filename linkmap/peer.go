@@ -24,8 +24,7 @@ func (p *Peer) Loss() (share float64, probes int) {
 	return float64(bits.OnesCount32(p.lost)) / float64(max(1, p.probes)), p.probes
 }
 
-// Usual returns the range of a single round trip. It ends at the highest of these: four deviations above the mean,
-// 1.5 times the mean, and 1 ms above it. It is zero before the fifth sample.
+// Usual returns the range of a single round trip. It is zero until there are enough samples.
 func (p *Peer) Usual() Range {
 	if p.samples < 5 {
 		return Range{}
@@ -33,8 +32,8 @@ func (p *Peer) Usual() Range {
 	return Range{max(p.RTT-4*p.deviation, p.RTT/2), p.RTT + max(4*p.deviation, p.RTT/2, time.Millisecond)}
 }
 
-// Add takes a probe of the member, and reports whether its round trip is above the usual range. After six hours
-// of only slow round trips, the range is learned anew.
+// Add takes a probe of the member, and reports whether its round trip is above the usual range. If
+// all round trips stay slow for hours, they become the usual ones.
 func (p *Peer) Add(probe memberlist.Probe) (slow bool) {
 	if probe.Result >= memberlist.ProbeNone {
 		return false

@@ -17,6 +17,11 @@ import (
 //
 // The methods fail the test instead of returning an error, so call them from its goroutine.
 // Any goroutine may call Members, and Member for one that has started.
+//
+// Each start of a member gets a new memberlist.DefaultLANConfig, with Name and Transport set, with
+// the fast crash detection of real sockets, and with a log without DEBUG lines that goes to the
+// test unless you choose another. A package that uses the drop-in modules gets their defaults. To
+// choose the names, pass the size 0 to the constructor and call [Cluster.Add].
 type Cluster[M any] struct {
 	// Network has the faults, such as partitions and packet loss. It begins without any.
 	Network *Network
@@ -52,17 +57,15 @@ type process[M any] struct {
 	probeInterval time.Duration
 }
 
-// NewCluster starts size members with the names "n1", "n2" and so on, and returns when all list each other.
-// For other names, pass the size 0 and call [Cluster.Add].
+// NewCluster starts size Memberlists on a network in memory, joins them, and returns when all list
+// each other. Choose it to test a delegate, or code that is given a Memberlist. For a service that
+// creates its own, use [NewClusterWithSeeds].
 //
-// Each start of a member gets a new memberlist.DefaultLANConfig, with Name and Transport set, with the fast crash
-// detection of real sockets, and with a log without DEBUG lines that goes to the test unless you choose another.
-// In a program that replaces HashiCorp's modules, the Config has the defaults of the drop-in modules,
-// unless the package under test imports this library only by its own paths. The cluster reads
-// those imports from the Go files in the working directory.
-// configure, which may be nil, can change all but Name and Transport.
+// configure, which may be nil, gets a new Config at each start of a member, and can change all but
+// Name and Transport.
 //
-// Inside synctest.Test the cluster runs in virtual time; pass the inner t. Otherwise it runs in real time.
+// The members are named "n1", "n2" and so on. Inside synctest.Test they run in virtual time; pass
+// the inner t. The test fails if a member does not start or join, and its end shuts all down.
 func NewCluster(t testing.TB, size int, configure func(*memberlist.Config)) *Cluster[*memberlist.Memberlist] {
 	t.Helper()
 	create := func(conf *memberlist.Config, _ []string) (*memberlist.Memberlist, error) {
@@ -76,9 +79,13 @@ func NewCluster(t testing.TB, size int, configure func(*memberlist.Config)) *Clu
 	return c.begin(size)
 }
 
-// NewClusterOf is [NewCluster] for a type that creates its own Memberlist, such as a *broadcast.Bus
-// or a *serf.Serf. create starts one from the given Config. The cluster joins and leaves for it, so
-// use [NewClusterWithSeeds] to test that your service does.
+// NewClusterOf starts size values of M on a network in memory, joins them, and returns when all
+// list each other. Choose it for a type that creates a Memberlist but leaves joining to its caller,
+// such as a *broadcast.Bus or a *serf.Serf. For a service that joins by itself, use
+// [NewClusterWithSeeds]. create starts one M from the given Config.
+//
+// The members are named "n1", "n2" and so on. Inside synctest.Test they run in virtual time; pass
+// the inner t. The test fails if a member does not start or join, and its end shuts all down.
 //
 // If M has a method Shutdown or Close without parameters, the cluster calls one of them once, to
 // end the member's goroutines: at Kill, at Stop, or at the end of the test. The method may return
@@ -95,21 +102,21 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 	return c.begin(size)
 }
 
-// NewClusterWithSeeds is [NewClusterOf] for a service that joins and leaves by itself, as it must
-// in production. The cluster calls neither Join nor Leave: [Cluster.Stop] only calls the service's
-// Shutdown or Close, which may take a context. The test fails if that method or create has not
-// returned after five minutes, or after [Cluster.Timeout] if that is longer. A Shutdown or Close that M
-// inherits from a type of this library is called after M's own. The cluster closes every member, so
-// the test should call Stop instead of the service's method.
+// NewClusterWithSeeds starts size copies of your service on a network in memory, and returns when
+// all list each other. Choose it for a service that joins and leaves by itself, as in production:
+// the cluster calls neither Join nor Leave. Most tests of a service need this constructor.
 //
-// If M has both methods, the cluster prefers one without a context, then one that returns an error,
-// then Shutdown. Stop begins with the Shutdown, or else the Close, that M itself declares, and goes
-// on to the preferred method only if the Memberlist still runs. To choose for yourself, embed the
-// service in a type with the method Shutdown() error.
+// create starts one copy with the Name and Transport of conf, and joins seeds. These are the
+// addresses of all running and starting members, including this one. With RequireNodeNames, join
+// "n1/n1" and so on instead. create may wait for other members.
 //
-// seeds has the addresses, such as "10.0.0.1:7946", of all members that run or are being started,
-// including this one. create may wait for other members: after a second, the next of the first
-// size members starts beside it. With RequireNodeNames, join "n1/n1" and so on instead.
+// The members are named "n1", "n2" and so on. Inside synctest.Test they run in virtual time; pass
+// the inner t. The test fails if a member does not start or join, and its end shuts all down.
+//
+// To end a member, call [Cluster.Stop] and not the service's own method. Stop calls the service's
+// Shutdown or Close, which may take a context. If M declares both, Stop begins with Shutdown. To
+// choose for yourself, embed the service in a type with the method Shutdown() error. The test fails
+// if that method or create takes over five minutes, or over [Cluster.Timeout] if that is longer.
 func NewClusterWithSeeds[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(conf *memberlist.Config, seeds []string) (M, error)) *Cluster[M] {
 	t.Helper()
 	if create == nil {

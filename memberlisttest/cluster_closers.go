@@ -15,6 +15,10 @@ type closer struct {
 
 // closers returns the methods that c calls to end a service. NewClusterOf calls at most one, and
 // none that takes a context: its tests may call the others, and few services can be closed twice.
+//
+// If M has both methods, NewClusterWithSeeds prefers one without a context, then one that returns
+// an error, then Shutdown. Stop begins with the Shutdown, or else the Close, that M itself
+// declares, and goes on to the preferred method only if the Memberlist still runs.
 func (c *Cluster[M]) closers(p *process[M]) []closer {
 	if !c.serviceJoins {
 		plain := plainClosers(p.member)

@@ -290,3 +290,5 @@ func TestClusterWithSeedsOutlastsAWorkerThatEndsByItself(t *testing.T) {
 		t.Error("the worker has not ended")
 	}
 }
+
+func TestExampleOfNewClusterWithSeeds(t *testing.T) { testRestart(t) }

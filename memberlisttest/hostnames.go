@@ -15,8 +15,9 @@ func init() {
 
 var _ resolve.Network = (*Transport)(nil)
 
-// IPOfNode returns the latest IP address of the node with that name, even if the node has stopped.
-// It returns the zero Addr if no node of the network has had the name.
+// IPOfNode is for the Memberlist; a test uses [Transport.Addr]. It returns the latest IP address of
+// the node with that name, even if the node has stopped. It returns the zero Addr if no node of the
+// network has had the name.
 //
 // A Memberlist looks up its seeds with IPOfNode, so "n1" and "n1:7946" lead to the node n1. For
 // other names it reads the hosts file, and asks no name server. If a test sets

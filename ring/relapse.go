@@ -31,6 +31,8 @@ type suspicion struct {
 	streak  streak
 }
 
+// relapsed reports whether the member stays without keys after a refutation. One that can send but
+// receives nothing keeps refuting, and gets its keys back several times before it is declared dead.
 func (s suspicion) relapsed() bool { return s.count > 1 && s.total >= leastTotal }
 
 // after returns the suspicions once the list shows these members.

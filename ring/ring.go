@@ -36,16 +36,9 @@ type Options struct {
 
 	// KeepSuspects lets a suspect keep its keys until it is declared dead. That suits data that is costly to move.
 	//
-	// Otherwise its keys go to other members until it refutes. There are two exceptions: if most members are suspect,
-	// because the fault is then probably this node's, and if Filter admits only suspects. "Most" means more than half, so
-	// a cluster of two fails over at once.
-	//
-	// A member that can send but receives nothing keeps refuting, so it gets its keys back several times before it is declared dead.
-	// A member that is suspected repeatedly gets its keys back only after 10 s without a suspicion. This rule starts
-	// when its suspicions, each within 10 s of the last, have lasted 2 s in total. The rule is off while several members,
-	// and more than an eighth of all, were suspect in the last 10 s, because the network is then the likely cause.
-	// The total starts at zero again after three suspicions in a row that look like false positives: at most one
-	// other member is known to have raised them, and each was refuted within about a round trip.
+	// Otherwise its keys go to other members until it refutes, or, if it is suspected repeatedly,
+	// until it has been stable for a while. Suspects still keep their keys if they are more than
+	// half of the members, or if Filter admits no other member.
 	KeepSuspects bool
 }
 
@@ -106,6 +99,9 @@ func (r *Ring) follow(lists <-chan []*memberlist.Node, o Options, explain explai
 }
 
 // choose returns the members that take keys. It modifies the slice.
+//
+// If more than half are suspect, the fault is probably this node's. Exactly half is not enough, so
+// a cluster of two fails over at once.
 func (o Options) choose(members []*memberlist.Node) []*memberlist.Node {
 	keepSuspects := o.KeepSuspects || 2*countSuspects(members) > len(members)
 	if o.Filter != nil {

@@ -52,28 +52,21 @@ func JoinWith(join func(ctx context.Context, addresses []string) (int, error)) O
 // OnError makes Follow call report with each error of the source and of a join, on the goroutine of Follow.
 func OnError(report func(error)) Option { return func(f *follower) { f.report = report } }
 
-// Follow keeps joining the addresses that source names and that no member of list has. It asks source at once, then
-// every 2 s while the node is alone, and otherwise every 13 to 20 s. It asks less often if source names more than
-// 31 host names.
-//
-// A node tries a new address within seconds. If that fails, or if the member at an address is
-// lost, about five members try to join it each time. The others check whether it answers, and join
-// it only then. So a seed is found within a minute of answering, even if only one member's source
-// names it. That can take longer if over 16 addresses are missing, or with over 31 host names.
-//
-// While the look-up of a name is slow, Follow joins the other seeds that answer: all of them if
-// the node is alone, and otherwise the new ones.
+// Follow keeps list joined to its cluster. It asks source at once and then periodically, and joins
+// the addresses that no member has. It usually finds a seed within a minute of when that answers.
+// Follow blocks, so run it on a goroutine: one for each node, with [All] for several sources.
 //
 // Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep other clusters out.
 // When source no longer names an address, the node stops trying it. A source that fails removes nothing,
 // and Follow never removes a member. The context of each call of source ends after a minute.
 //
-// An address that source keeps naming, and that stays outside the cluster, is among [memberlist.Status.Problems].
-// So is a source that keeps failing: after 40 s if the node is alone, and otherwise after ten minutes.
+// If source or a join fails, Follow tries again; use [OnError] to see these errors. A source that
+// keeps failing, or an address that stays outside the cluster, is among
+// [memberlist.Status.Problems].
 //
-// Follow returns the cause of ctx when that ends, and ErrShutdown as soon as the node is shut down.
-// Both end the context of source too. After Leave it returns ErrLeft when it next asks source.
-// Run one Follow for a node, with [All] for several sources.
+// Follow returns the cause of ctx when that ends, and [memberlist.ErrShutdown] as soon as the node
+// is shut down. Both end the context of source too. After Leave it returns [memberlist.ErrLeft]
+// when it next asks source. None of these errors calls for a retry.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
 	ctx, cancel := layer.Of(list).Joiner.UntilShutdown(ctx)
 	defer cancel()

@@ -19,30 +19,23 @@ import (
 //		}
 //	})
 //
-// A node that has not joined lists only itself, and would own every key. So it becomes ready only
+// A node that has not joined lists only itself, and would own every key. So it becomes ready when
+// it lists another member. With [Follow], the first node of a cluster also becomes ready alone:
 //
-//   - when it lists another member, which with ConfirmNewcomers must have answered a ping;
-//   - when the source of [Follow] names no address, or only the node's own;
-//   - when no other address has accepted a connection for a minute, if the source also names the node itself, or
-//     has no address at all. So neither a first start nor the loss of all members hangs, even if the others start only
-//     after this node is ready. The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
+//   - at once, if the source names no address, or only the node's own;
+//   - after a minute or more in which no other seed has accepted a connection, if the source also
+//     names the node itself, or fails to find any address.
 //
-// A name whose look-up times out counts as having no address only ten minutes after Follow began.
+// Any other node stays unready until it has joined, as does one whose join a seed refuses. In
+// Kubernetes the seed must be a headless Service, because a cluster IP leads only to ready pods.
 //
-// A load balancer that leads to the node itself may lead to others next time, so the node tries it for that minute.
-// A node that is not among its seeds, or whose join a seed refuses, stays unready until it has joined. So in Kubernetes the
-// seed must be a headless Service: a cluster IP leads only to ready pods. Without Follow only the first rule applies.
+// Ready fails again once the node has begun to leave or is shut down, while another node has its
+// name, while the others cannot reach its address, and while it knows that they hide it for packet
+// loss. A node that is cut off from all members stays ready, so that a fault of the network does
+// not take every replica out of service.
 //
-// A seed with another label closes connections without an answer, like a proxy without a backend.
-// The node then stays unready, unless it has also reached itself at that address.
-//
-// Ready fails again once the node has begun to leave or is shut down, while another node has its name, while the
-// others cannot reach its address, and while it knows that they hide it for packet loss.
-//
-// A node that is cut off from all members stays ready. It cannot tell that from the failure of all
-// others, and a fault of the network must not take every replica out of service.
-//
-// Ready never waits for the network or for callbacks. Do not use it for a liveness probe.
+// Ready never waits for the network or for callbacks. After an error, keep requests away from the
+// node, but let it run: do not use Ready for a liveness probe.
 func Ready(list *memberlist.Memberlist) error {
 	s := list.Status()
 	joined, leaving := layer.Of(list).Joiner.Readiness()
@@ -72,7 +65,19 @@ func isPacketLoss(p memberlist.Problem) bool { return p.Code == problem.PacketLo
 // member, by the rules of [Ready].
 func OnReady(ready func()) Option { return func(f *follower) { f.ready = ready } }
 
-// declareReady calls the program from here, because below the shell, Members would not wait for events.
+// declareReady calls the program from here, because below the shell, Members would not wait for
+// events.
+//
+// joining.ReadyWait decides when. A seed may become ready alone, so that neither a first start nor
+// the loss of all members hangs if the others start only after it is ready. The rare cases are:
+//
+//   - The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
+//   - A name whose look-up times out counts as having no address ten minutes after Follow began.
+//   - A load balancer that leads to the node itself may lead to others next time, so the node tries
+//     it for that minute.
+//   - A seed with another label closes connections without an answer, like a proxy without a
+//     backend. The node then stays unready, unless it has also reached itself at that address.
+//   - With ConfirmNewcomers, another member counts once it has answered a ping.
 func (f *follower) declareReady() {
 	first := f.readiness.Declare()
 	if first && f.ready != nil {

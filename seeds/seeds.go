@@ -75,7 +75,7 @@ func atLeastOne(what string, found []string, err error) ([]string, error) {
 //
 // If you pass the result to [Follow] or [memberlist.Memberlist.JoinUntil], a slow [DNS] or [SRV]
 // does not delay the join of the other addresses. A slow function of yours does, because these run
-// in turn on the caller's goroutine. Up to 32 look-ups run at a time.
+// in turn on the caller's goroutine.
 func All(sources ...Source) Source { return resolve.Combine(sources) }
 
 // Parse reads the syntax of the agent's flag -join. Each value is a list as in a [File], of:

@@ -110,9 +110,9 @@ type Config struct {
 	RecentIntentTimeout time.Duration
 
 	// EventBuffer (512) is how many user events are kept for members that have missed them. EventBuffer
-	// and QueryBuffer (512) are also how many messages are remembered to recognize copies. In a burst, up to
-	// 32 × max(setting, 512) are remembered. If a setting is below 512, a message is dropped when its
-	// Lamport time is more than the setting behind the clock.
+	// and QueryBuffer (512) are also how many messages are remembered to recognize copies. In a
+	// burst, more are remembered. If a setting is below 512, a message is dropped when its Lamport
+	// time is more than the setting behind the clock.
 	EventBuffer int
 	QueryBuffer int
 

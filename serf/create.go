@@ -19,7 +19,8 @@ import (
 )
 
 // Create starts a node. It has no other member until Join, unless its snapshot names some: then it
-// looks for them in the background. When Create fails, it leaves nothing running or bound.
+// looks for them in the background. Create fails for an invalid setting, a snapshot that it cannot
+// open, or an error of [memberlist.Create]. It then leaves nothing running or bound.
 //
 // Create writes into conf.MemberlistConfig, where the program finds the port if it has asked for
 // any free one. The same conf may be used again, but not by two nodes that call SetTags. The

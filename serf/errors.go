@@ -14,10 +14,10 @@ var (
 	// FeatureNotSupported means that Config.ProtocolVersion is too low.
 	FeatureNotSupported = errors.New("Feature not supported")
 
-	// ErrBacklog means that an event or query was not sent, because nearly MaxQueueDepth earlier ones
-	// have not left this node yet. UserEvent also returns it if all members together have sent that many events
-	// beyond 18 full packets in each GossipInterval. Try again later. ForceLeave returns it if its leave message was dropped
-	// from the queue, and LeaveContext if user events were not sent.
+	// ErrBacklog means that an event or query was not sent, because this node or the whole cluster
+	// sends more than gossip can carry. Try again later. ForceLeave returns it if its leave message
+	// was dropped from the queue, and LeaveContext if user events were not sent.
+	// Config.MaxQueueDepth bounds how many messages may wait.
 	ErrBacklog = errors.New("serf: too many messages wait for gossip")
 
 	// ErrUnknownMember means that ForceLeave has got a name that is neither in Members nor looked for.

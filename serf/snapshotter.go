@@ -29,9 +29,10 @@ type PreviousNode struct {
 
 func (p PreviousNode) String() string { return p.Name + ": " + p.Addr }
 
-// NewSnapshotter opens or creates a snapshot. Until shutdownCh is closed, it notes the time of clock
-// and the events that are sent to the returned channel. It passes each event on to outCh if that has
-// room. The file is compacted when it is longer than minCompactSize.
+// NewSnapshotter is for programs that keep a snapshot without a node; a node needs only
+// Config.SnapshotPath. It opens or creates the file at path. Until shutdownCh is closed, it notes
+// the time of clock and the events that are sent to the returned channel. It passes each event on
+// to outCh if that has room. The file is compacted when it is longer than minCompactSize.
 func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logger *log.Logger,
 	clock *LamportClock, outCh chan<- Event, shutdownCh <-chan struct{}) (chan<- Event, *Snapshotter, error) {
 	lines := logs.New(nil, logger, nil)

@@ -31,7 +31,9 @@ const (
 // go-metrics does, but it never forgets one, and its quantiles are those of the last 128 samples. It keeps 1,024 series,
 // and counts reports for further ones in memberlist_metrics_dropped_total.
 //
-// The zero value is ready to use. The methods may be called from any goroutine, and allocate only for a new series.
+// Programs get one from [NodeMetrics] or [GlobalMetrics], and read it with Value. The other methods
+// are for go-metrics. The zero value is ready to use. The methods may be called from any goroutine,
+// and allocate only for a new series.
 type MetricSink struct {
 	mu      sync.Mutex // taken in the packet path, so hold it briefly
 	series  map[string]*series

@@ -16,8 +16,9 @@ import (
 	"github.com/swimguard/memberlist/internal/sockets"
 )
 
-// Transport is a memberlist.NodeAwareTransport. It has one connection for the packets to each
-// member, and one for each stream. All methods may be called from any goroutine.
+// Transport is a memberlist.NodeAwareTransport, whose methods are for the Memberlist: set it as
+// [memberlist.Config.Transport], and the node also shuts it down. It has one connection for the
+// packets to each member, and one for each stream. All methods may be called from any goroutine.
 type Transport struct {
 	conf   Config
 	hub    *hub.Hub

@@ -49,8 +49,7 @@ type Config struct {
 	// Drain is how long a function of Lead or Own may take to return once the group has cancelled it:
 	// 30 s by default. In a planned handover its member keeps its lease and its other keys meanwhile,
 	// and the next holder waits. After that time the member logs an error, drains its other jobs and is expelled,
-	// so the late job may run twice unless it obeys [Lease]. When that job returns, the member
-	// temporarily raises the limit to twice the time that the job took to drain, so that expulsions do not repeat.
+	// so the late job may run twice unless it obeys [Lease].
 	Drain time.Duration
 
 	// Standby makes this member follow the views and perhaps vote, but own no key and not lead, until

@@ -12,9 +12,14 @@ import (
 // Leadership is the key that the leader owns: the empty one.
 const Leadership = state.Leadership
 
-// Owns reports whether this member, and no other, holds the key at this instant. The fencing token is that of the
-// newest view, and may be above that of a running function of Own: give a store only one of the two. Owns takes no
-// lock and allocates nothing.
+// Owns reports whether this member, and no other, holds the key at this instant. Call it for each
+// request: it takes no lock and allocates nothing. If ok is false, refuse the request, and let the
+// sender retry at the member that [Group.Owners] names. A key that moves has no holder for a
+// moment.
+//
+// A handover does not wait for the caller, so pass the fencing token to the store. The token is
+// that of the newest view, and may be above that of a running function of Own: give a store only
+// one of the two.
 func (g *Group) Owns(key string) (token uint64, ok bool) {
 	if g.driver.ctx.Err() != nil {
 		return 0, false
@@ -22,7 +27,9 @@ func (g *Group) Owns(key string) (token uint64, ok bool) {
 	return g.driver.rights.Load().Holds(key, g.driver.now())
 }
 
-// Lead is Own for the [Leadership]. The leader stays while it is in the view and not on standby.
+// Lead calls f each time this member becomes the leader. It blocks, and has the rules and errors of
+// [Group.Own] for the key [Leadership]. The leader stays while it is in the view and not on
+// standby.
 func (g *Group) Lead(ctx context.Context, f func(ctx context.Context, token uint64) error) error {
 	return g.Own(ctx, Leadership, f)
 }

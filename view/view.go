@@ -62,7 +62,8 @@ func (v *View) Owners(key string, n int) []string {
 // View returns the newest view that this member knows, or nil before the first. This member need not be in it. View never waits.
 func (g *Group) View() *View { return g.driver.view.Load() }
 
-// Owners is View().Owners.
+// Owners returns up to n members for a key, its owner first, or nil before the first view. Use it
+// to route a request, and let the receiver check [Group.Owns]. See [View.Owners].
 func (g *Group) Owners(key string, n int) []string { return g.View().Owners(key, n) }
 
 // Views yields the present view and later ones, in order. A slow loop skips views. The last iteration yields an error:

@@ -16,7 +16,9 @@ const (
 	// maxRTT is the longest round trip that Update accepts, and the largest number in a coordinate.
 	maxRTT = 10 * time.Second
 
-	// errorCap limits the error, in seconds, that one measurement corrects: see Update.
+	// errorCap limits the error, in seconds, that one measurement corrects, unless a recent round
+	// trip to that node was longer. With the default Config, one update moves the position by a
+	// quarter of the limit, and raises the height by at most as much.
 	errorCap = 0.1
 )
 
@@ -45,7 +47,7 @@ type ClientStats struct {
 	Resets int // how often the position became useless and began again at the origin
 }
 
-// NewClient returns a Client at the origin. It keeps config.
+// NewClient returns a Client at the origin. It keeps config, and fails if its Dimensionality is 0.
 func NewClient(config *Config) (*Client, error) {
 	if config.Dimensionality == 0 {
 		return nil, errors.New("dimensionality must be >0")
@@ -81,9 +83,8 @@ func (c *Client) SetCoordinate(coord *Coordinate) error {
 // It refuses a round trip below 0 or above 10 s, and a position that no honest node has: one with
 // a negative Error or Height, or with a number beyond 10.
 //
-// The other node may lie. So Update limits the measured error to 100 ms, or to the
-// longest recent round trip to that node if that is more. With the default Config, one update moves
-// the position by a quarter of this, and raises the height by at most as much.
+// After an error the position is unchanged, so skip that measurement. The other node may lie, so
+// Update limits how far one measurement moves the position.
 func (c *Client) Update(node string, other *Coordinate, rtt time.Duration) (*Coordinate, error) {
 	switch {
 	case !other.IsCompatibleWith(c.origin):

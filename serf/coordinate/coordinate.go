@@ -4,6 +4,9 @@
 // spring of that length connected it with the other node (Vivaldi: Dabek, Cox, Kaashoek, Morris
 // 2004). After some minutes the distance between two positions is close to their round trip.
 // Package serf does this with the pings that membership sends anyway.
+//
+// Most programs get positions from Serf.GetCachedCoordinate, and need only [Coordinate.DistanceTo].
+// [Simulate], [Evaluate] and the Generate functions are for testing the algorithm.
 package coordinate
 
 import (

@@ -43,7 +43,9 @@ type Config struct {
 	AccountDir string
 }
 
-// Roster returns a function for view.Config.Roster. It reads the files of the account, and contacts no server yet.
+// Roster returns a function for view.Config.Roster. It reads the files of the account, and contacts
+// no server yet. It fails if it cannot read them, if Selector is empty, or if it has no HTTPS
+// address of the server, as outside a pod.
 //
 // The function makes a consistent read, and returns the names of the pods, also of terminating and unreachable ones.
 // It leaves out only pods that certainly run no process: those that have ended, and those for which there is no node.

@@ -163,7 +163,7 @@ var ProtocolVersionMap = real.ProtocolVersionMap
 // FeatureNotSupported means that Config.ProtocolVersion is too low.
 var FeatureNotSupported = real.FeatureNotSupported
 
-// ErrBacklog means that an event or query was not sent, because nearly MaxQueueDepth earlier ones have not left this node yet.
+// ErrBacklog means that an event or query was not sent, because this node or the whole cluster sends more than gossip can carry.
 var ErrBacklog = real.ErrBacklog
 
 // ErrUnknownMember means that ForceLeave has got a name that is neither in Members nor looked for.
@@ -198,7 +198,7 @@ func DefaultConfig() *Config {
 	return c
 }
 
-// NewSnapshotter opens or creates a snapshot.
+// NewSnapshotter is for programs that keep a snapshot without a node; a node needs only Config.SnapshotPath.
 func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logger *log.Logger, clock *LamportClock, outCh chan<- Event, shutdownCh <-chan struct{}) (chan<- Event, *Snapshotter, error) {
 	return real.NewSnapshotter(path, minCompactSize, rejoinAfterLeave, logger, clock, outCh, shutdownCh)
 }

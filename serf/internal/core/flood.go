@@ -42,6 +42,8 @@ const (
 
 	// statedPackets is the stated rate, in full packets of events in each GossipInterval: 90 a second by default.
 	// Lanes are a third faster, so that they can catch up.
+	// UserEvent returns ErrBacklog if all members together are nearly MaxQueueDepth events beyond
+	// this rate.
 	statedPackets = 18
 
 	// A packet has about packetOverhead bytes besides its messages, and each message has messageOverhead more than its length.

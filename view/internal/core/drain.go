@@ -63,6 +63,7 @@ func (m *member) abstains() bool { return m.stuck() || m.resigned() }
 
 // returned follows the end of a revoked job. An overdue job that returns was slow, not hung, and the limit grows.
 // Otherwise each return of an expelled member would cause a handover that expels the next one.
+// For a while, the limit is twice the time that the job took to drain.
 func (m *member) returned(h *hold) {
 	if h.overdue {
 		m.overdue, m.limit = m.overdue-1, max(m.limit, 2*(m.clock()-h.revoked))
