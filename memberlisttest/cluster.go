@@ -45,11 +45,12 @@ type Cluster[M any] struct {
 
 // process is a member from one start to its end.
 type process[M any] struct {
-	name      string
-	transport *Transport
-	list      *memberlist.Memberlist
-	closed    <-chan struct{} // the service's closers have returned; nil until they are called
-	stopped   bool            // Stop was called while the member ran
+	name       string
+	transport  *Transport
+	list       *memberlist.Memberlist
+	closed     <-chan struct{} // the service's closers have returned; nil until they are called
+	stopped    bool            // by Stop, and not by Kill or the cleanup
+	wasRunning bool            // when the cluster ended it; otherwise the test may have called a closer itself
 
 	created       <-chan struct{} // the constructor has ended, and the following fields are set
 	member        M
@@ -114,9 +115,10 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 // the inner t. The test fails if a member does not start or join, and its end shuts all down.
 //
 // To end a member, call [Cluster.Stop] and not the service's own method. Stop calls the service's
-// Shutdown or Close, which may take a context. If M declares both, Stop begins with Shutdown. To
-// choose for yourself, embed the service in a type with the method Shutdown() error. The test fails
-// if that method or create takes over five minutes, or over [Cluster.Timeout] if that is longer.
+// Shutdown or Close, which may take a context; so do Kill and the end of the test. If M declares
+// Shutdown(ctx) and Close(), Stop begins with the first, and the others call the second. To choose
+// for yourself, return a wrapper that has only one of them. The test fails if that method or create
+// takes over five minutes, or over [Cluster.Timeout] if that is longer.
 func NewClusterWithSeeds[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(conf *memberlist.Config, seeds []string) (M, error)) *Cluster[M] {
 	t.Helper()
 	if create == nil {

@@ -25,16 +25,18 @@ func (c *Cluster[M]) closers(p *process[M]) []closer {
 		return plain[:min(len(plain), 1)]
 	}
 	all := closersOf(p.member)
-	if !p.stopped {
+	declared := slices.DeleteFunc(contextClosers(p.member), func(c closer) bool { return inherits(p.member, c.name) })
+	switch {
+	case !p.wasRunning, len(declared) == 0, declared[0].name == all[0].name:
+		return all
+	case inherits(p.member, all[0].name): // such as the Close of an http.Server
+		return slices.Insert(all, 0, declared[0])
+	case p.stopped && declared[0].name == "Shutdown":
+		all[0] = all[0].onlyIf(p.transport.isOpen) // Shutdown may only drain, and leave the rest to Close
+		return slices.Insert(all, 0, declared[0])
+	default:
 		return all
 	}
-	graceful, ok := declaredCloser(p.member)
-	if !ok || graceful.name == all[0].name {
-		return all
-	}
-	// The graceful method may only drain requests, and leave the rest to the other one.
-	all[0] = all[0].onlyIf(p.transport.isOpen)
-	return slices.Insert(all, 0, graceful)
 }
 
 func (c closer) onlyIf(needed func() bool) closer {
@@ -46,18 +48,10 @@ func (c closer) onlyIf(needed func() bool) closer {
 	}}
 }
 
-// declaredCloser returns the Shutdown, or else the Close, that a service has without inheriting it.
-func declaredCloser(service any) (closer, bool) {
+// inherits reports whether a method of a service comes from a type that it embeds.
+func inherits(service any, method string) bool {
 	t := withoutPointer(reflect.TypeOf(service))
-	for _, name := range []string{"Shutdown", "Close"} {
-		declared := declares(t, name) || declares(reflect.PointerTo(t), name)
-		for _, c := range append(plainClosers(service), contextClosers(service)...) {
-			if declared && c.name == name {
-				return c, true
-			}
-		}
-	}
-	return closer{}, false
+	return !declares(t, method) && !declares(reflect.PointerTo(t), method)
 }
 
 // closersOf returns the methods that end a service: one of its own, because a second may do the

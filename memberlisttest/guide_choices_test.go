@@ -6,10 +6,13 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// docs/testing.md shows testShop, its method, and ownDefaults.
-type testShop struct{ *shop }
+// docs/testing.md shows this file.
+type graceful interface {
+	Memberlist() *memberlist.Memberlist
+	Shutdown(context.Context) error
+}
 
-func (s testShop) Shutdown() error { return s.Drain(context.Background()) }
+type withoutClose struct{ graceful }
 
 func ownDefaults(given *memberlist.Config) *memberlist.Config {
 	conf := memberlist.DefaultLANConfig() // imported by the same path as in your program
