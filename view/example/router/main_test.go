@@ -134,7 +134,14 @@ func TestOnlyTheMajorityServesInAPartition(t *testing.T) {
 		expect(names, http.StatusOK)
 
 		minority, majority := names[:2], names[2:]
+		key := 0
+		for c.Member("n1").group.Owners(fmt.Sprint(key), 1)[0] != "n3" {
+			key++
+		}
 		c.Network.Partition(minority, majority)
+		if status, body := get(client, "n1", fmt.Sprint("/keys/", key)); status != http.StatusServiceUnavailable {
+			t.Errorf("a request has crossed the partition: %d %s", status, body)
+		}
 		time.Sleep(10 * time.Second) // the minority's leases end, and its keys move
 		expect(majority, http.StatusOK)
 		expect(minority, http.StatusServiceUnavailable)
