@@ -85,6 +85,9 @@ func (e Evidence) String() string {
 		}
 		return "no ack within " + d
 	case EvidenceHelpers:
+		if e.N == 1 {
+			return "asked 1 other member to ping it"
+		}
 		return fmt.Sprintf("asked %d other members to ping it", e.N)
 	case EvidenceNack:
 		return "an indirect ping got no answer either"
