@@ -496,7 +496,7 @@ type ConfigAdditions struct {
 	NoBroadcasts bool
 
 	// MembersWait is how long Members, Member, NumMembers and LocalNode wait for an event callback in progress, before
-	// they show its change early. Zero means 1 s, and 100 ms for a minute after a callback has outlasted that. Raise it if
+	// they show its change early. Zero means 1 s, and less for a while after a callback has outlasted that. Raise it if
 	// NotifyJoin takes longer to set a member up. After a wait in vain, readers do not wait for a while: see [EventDelegate].
 	//
 	// With a negative value no reader waits, and none sees a change before its callback has returned. That is for

@@ -42,7 +42,8 @@ import "time"
 // Set the delegates up before Create. For programs that finish this after Join, gossip has a grace
 // period: it calls GetBroadcasts and NotifyMsg only one GossipInterval, or a second at most, after
 // the first other member has appeared. [Memberlist.GossipSoon] ends the period, and so do SetMeta,
-// UpdateNode and Leave within it. Messages of SendBestEffort and SendReliable do not wait for it.
+// UpdateNode and Leave within it. Messages of SendBestEffort and SendReliable do not wait for it,
+// and NotifyMsg can get gossip early too, for example when many messages wait.
 //
 // # Slow callbacks
 //

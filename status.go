@@ -94,8 +94,8 @@ type Status struct {
 	ProblemLines string
 }
 
-// Status returns what this node knows about itself. For a readiness probe, use
-// [github.com/swimguard/memberlist/seeds.Ready]. It never waits for the network or for callbacks.
+// Status returns what this node knows about itself. It never waits for the network or for
+// callbacks. For a readiness probe, use [github.com/swimguard/memberlist/seeds.Ready].
 func (m *Memberlist) Status() Status {
 	s, _ := m.examiner().run()
 	s.Name, s.Address, s.Members, s.EventBacklog = m.name, m.inbox.Self().Address(), m.inbox.NumMembers(), m.inbox.Backlog()

@@ -20,8 +20,10 @@ import (
 //
 // Each start of a member gets a new memberlist.DefaultLANConfig, with Name and Transport set, with
 // the fast crash detection of real sockets, and with a log without DEBUG lines that goes to the
-// test unless you choose another. A package that uses the drop-in modules gets their defaults. To
-// choose the names, pass the size 0 to the constructor and call [Cluster.Add].
+// test unless you choose another. A package that uses the drop-in modules gets their defaults; the
+// cluster reads its imports from the Go files in the working directory.
+//
+// To choose the names, pass the size 0 to the constructor and call [Cluster.Add].
 type Cluster[M any] struct {
 	// Network has the faults, such as partitions and packet loss. It begins without any.
 	Network *Network
@@ -116,9 +118,10 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 //
 // To end a member, call [Cluster.Stop] and not the service's own method. Stop calls the service's
 // Shutdown or Close, which may take a context; so do Kill and the end of the test. If M declares
-// Shutdown(ctx) and Close(), Stop begins with the first, and the others call the second. To choose
-// for yourself, return a wrapper that has only one of them. The test fails if that method or create
-// takes over five minutes, or over [Cluster.Timeout] if that is longer.
+// Shutdown(ctx) and Close(), Stop begins with the first, and the others call the second. A method
+// that M inherits may be called after its own. To choose for yourself, return a wrapper that has
+// only one of them. The test fails if that method or create takes over five minutes, or over
+// [Cluster.Timeout] if that is longer.
 func NewClusterWithSeeds[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(conf *memberlist.Config, seeds []string) (M, error)) *Cluster[M] {
 	t.Helper()
 	if create == nil {

@@ -17,8 +17,12 @@ type closer struct {
 // none that takes a context: its tests may call the others, and few services can be closed twice.
 //
 // If M has both methods, NewClusterWithSeeds prefers one without a context, then one that returns
-// an error, then Shutdown. Stop begins with the Shutdown, or else the Close, that M itself
-// declares, and goes on to the preferred method only if the Memberlist still runs.
+// an error, then Shutdown. If the member was running and M itself declares the other method with a
+// context, that one goes first in two cases:
+//
+//   - The preferred method is inherited. It then always follows.
+//   - Stop ends the member, and the other method is Shutdown. The preferred one then follows only
+//     if the Memberlist still runs.
 func (c *Cluster[M]) closers(p *process[M]) []closer {
 	if !c.serviceJoins {
 		plain := plainClosers(p.member)

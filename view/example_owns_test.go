@@ -40,7 +40,7 @@ func ExampleGroup_Owns() {
 	handle := func(key string) (accepted bool) {
 		token, ok := group.Owns(key)
 		if !ok {
-			return false // over HTTP, answer with status 503
+			return false // over HTTP, answer with status 421
 		}
 		store(key, token)
 		return true
