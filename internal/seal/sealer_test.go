@@ -7,8 +7,15 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/seal"
+	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 )
+
+// primaryOf returns the primary key of a node.
+func primaryOf(m *memberlist.Memberlist) *seal.RingKey {
+	return nodetest.PartOf[envelope.Codec](m).Incoming().Keys.Primary()
+}
 
 func TestSealPolicyChangesWhileNodesRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

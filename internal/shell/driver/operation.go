@@ -64,6 +64,9 @@ func (d *Driver) Await(ctx context.Context, t swim.Ticket, done <-chan swim.Comp
 	}
 }
 
+// Waits returns how many operations are awaited.
+func (d *Driver) Waits() int { return Get(d, func(*core.Core) int { return len(d.waits) }) }
+
 // forget drops the channel that waits for t.
 func (d *Driver) forget(t swim.Ticket) { d.Read(func(*core.Core) { delete(d.waits, t) }) }
 

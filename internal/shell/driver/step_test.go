@@ -28,9 +28,10 @@ func TestSlowStepLeavesNoOldHealthScore(t *testing.T) {
 		})
 		time.Sleep(5 * time.Second)
 		accusation := wire.Suspect{Incarnation: nodetest.IncarnationInTable(a, "a"), Node: []byte("a"), From: []byte("b")}
-		nodetest.PartOf[driver.Driver](a).StepDirect(func(s *core.Core, now time.Time) {
+		nodetest.PartOf[driver.Driver](a).BeginDirect(func(s *core.Core, now time.Time) swim.Ticket {
 			s.Handle(now, &swim.Message{Type: wire.TypePing, From: swim.Endpoint{Host: "slow:1"}})
 			s.Handle(now, &swim.Message{Type: wire.TypeSuspect, Suspect: accusation})
+			return 0
 		})
 		time.Sleep(time.Minute)
 		if later := a.GetHealthScore(); raised != 1 || later != 0 {
@@ -39,7 +40,7 @@ func TestSlowStepLeavesNoOldHealthScore(t *testing.T) {
 	})
 }
 
-// Notify may run before the step that has queued its event is over. Here the step waits for it.
+// TestStepQueuesNoticesBeforeWatchEvents in package driver checks the order that this relies on.
 func TestWatchEventFollowsTheChangeOfMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := nodetest.Pair(t, nil)
@@ -53,7 +54,6 @@ func TestWatchEventFollowsTheChangeOfMembers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		nodetest.PartOf[driver.Driver](a).AfterWatchEvent(func() { <-notified })
 		if err := b.Leave(time.Minute); err != nil {
 			t.Fatal(err)
 		}

@@ -6,9 +6,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// zoneBatch is how many members askZones asks about in one call, because timers wait for that call. After a join
+// ZoneBatch is how many members askZones asks about in one call, because timers wait for that call. After a join
 // to a larger cluster, the remaining members have no zone until later steps of the timer have asked about them.
-const zoneBatch = 1024
+const ZoneBatch = 1024
 
 // askZones asks Config.Zone about members that are new or have changed, and tells the protocol. Only Run
 // calls it, so the answers arrive in the order of the records.
@@ -16,7 +16,7 @@ func (d *Driver) askZones(p Program) {
 	if !p.HasZones() {
 		return
 	}
-	nodes := Get(d, func(s *core.Core) []*swim.Node { return s.TakeUnzoned(zoneBatch) })
+	nodes := Get(d, func(s *core.Core) []*swim.Node { return s.TakeUnzoned(ZoneBatch) })
 	if len(nodes) == 0 {
 		return
 	}

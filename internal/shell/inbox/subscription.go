@@ -46,14 +46,15 @@ type subscription struct {
 	err     error // why no more events come; nil while they do
 }
 
-// subscriptionBacklog is how many events may wait for a loop, in addition to the number of members
+// SubscriptionBacklog is how many events may wait for a loop, in addition to the number of members
 // when the oldest of them came and the number of members now.
-const subscriptionBacklog = 1024
+const SubscriptionBacklog = 1024
 
-var errLoopedBefore = errors.New("memberlist: the events of this subscription have been looped over before")
+// ErrLoopedBefore ends a second loop over the events of a subscription.
+var ErrLoopedBefore = errors.New("memberlist: the events of this subscription have been looped over before")
 
 func (s *subscription) loop(yield func(Event, error) bool) {
-	defer s.end(errLoopedBefore)
+	defer s.end(ErrLoopedBefore)
 	defer s.release()
 	for {
 		event, err := s.next()
@@ -99,7 +100,7 @@ func (s *subscription) push(event Event, members int) {
 	if s.queue.Len() == 0 {
 		s.members = members
 	}
-	if s.queue.Len() < subscriptionBacklog+s.members+members {
+	if s.queue.Len() < SubscriptionBacklog+s.members+members {
 		s.queue.Push(event)
 	} else {
 		s.queue.Clear()
@@ -148,4 +149,11 @@ func (q *eventQueue) stopSubscriptions() {
 		s.signal()
 	}
 	q.subscriptions = nil
+}
+
+// Subscriptions returns how many subscriptions get events.
+func (b *Inbox) Subscriptions() int {
+	b.events.mu.Lock()
+	defer b.events.mu.Unlock()
+	return len(b.events.subscriptions)
 }

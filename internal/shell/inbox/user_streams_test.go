@@ -1,42 +1,39 @@
-package inbox_test
+package inbox
 
 import (
 	"strings"
 	"testing"
 	"testing/synctest"
 
-	"github.com/swimguard/memberlist/internal/shell/inbox"
-	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/logs"
+	"github.com/swimguard/memberlist/internal/meter"
+	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
 func TestUserDataFromStreamsIsBoundedInBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := nodetest.TapConfig("a")
-		c.Delegate = &nodetest.UserDelegate{}
-		w := &nodetest.LogLines{}
-		c.Logger.SetOutput(w)
-		m := nodetest.Start(t, c)
-		b := nodetest.PartOf[inbox.Inbox](m)
+		var lines strings.Builder
+		b := Inbox{report: &report.Reporter{Log: logs.New(nil, nil, &lines), Meter: meter.New(nil)}}
 		var kept []func()
 		for range 20 {
-			if f := b.KeepForUser(wire.MaxUserState, func() {}); f != nil {
+			if f := b.keepForUser(wire.MaxUserState, func() {}); f != nil {
 				kept = append(kept, f)
 			}
 		}
-		if n := inbox.UserDataMax / wire.MaxUserState; len(kept) != n {
+		if n := userDataMax / wire.MaxUserState; len(kept) != n {
 			t.Errorf("%d user states wait, expected %d", len(kept), n)
 		}
-		if text := w.Text(); !strings.Contains(text, "Dropping 20971520 bytes of user data") {
+		if text := lines.String(); !strings.Contains(text, "Dropping 20971520 bytes of user data") {
 			t.Errorf("log:\n%s", text)
 		}
 		for _, f := range kept {
 			f()
 		}
-		if n := b.UserDataWaiting(); n != 0 {
+		if n := b.userData.waiting.Load(); n != 0 {
 			t.Errorf("%d bytes wait in the end", n)
 		}
-		if b.KeepForUser(2*inbox.UserDataMax, func() {}) == nil {
+		if b.keepForUser(2*userDataMax, func() {}) == nil {
 			t.Error("large user data was dropped although no other data waited")
 		}
 	})

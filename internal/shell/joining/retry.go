@@ -34,7 +34,7 @@ func (j *Joiner) Retry(d swim.Dial) (notifyUser func()) {
 func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 	found, err := j.resolve(j.life.Context(), d.To.Host)
 	if err != nil {
-		j.notFound(d, nil, err)
+		j.NotFound(d, nil, err)
 		return nil, false
 	}
 	others, members := j.withoutMembers(d.To, found)
@@ -56,7 +56,7 @@ func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 				return j.inbox.UserState(remote.UserState(), true), true
 			}
 		}
-		j.notFound(d, to, err)
+		j.NotFound(d, to, err)
 		if errors.Is(err, reason.ErrMergeRejected) {
 			refusals++
 		}
@@ -101,7 +101,7 @@ func (j *Joiner) worthJoining(d swim.Dial, all []swim.Endpoint) iter.Seq[swim.En
 		for a := range j.checkAll(j.life.Context(), all) {
 			at := all[a.index]
 			if a.err != nil {
-				j.notFound(d, at, a.err)
+				j.NotFound(d, at, a.err)
 				continue
 			}
 			var putOff bool
@@ -116,8 +116,8 @@ func (j *Joiner) worthJoining(d swim.Dial, all []swim.Endpoint) iter.Seq[swim.En
 	}
 }
 
-// notFound records why an attempt has failed. at is the address, or nil if there is none.
-func (j *Joiner) notFound(d swim.Dial, at any, err error) {
+// NotFound records why an attempt has failed. at is the address, or nil if there is none.
+func (j *Joiner) NotFound(d swim.Dial, at any, err error) {
 	err = withAdvice(d.To.Host, at != nil, err)
 	closed := sockets.PortClosed(err)
 	j.driver.Step(func(s *core.Core, _ time.Time) { s.Search().SeedFailed(d.To.Host, closed) })

@@ -9,8 +9,8 @@ import (
 
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/shell/joining"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
-	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 func TestMemberWarnsOnlyOfASeedThatRefusesIt(t *testing.T) {
@@ -24,12 +24,10 @@ func TestMemberWarnsOnlyOfASeedThatRefusesIt(t *testing.T) {
 			lines := nodetest.RecordLog(c)
 			m := nodetest.Start(t, c)
 			nodetest.Befriend(m)
-			nodetest.PartOf[joining.Joiner](m).SeedFailed(tt.at, tt.err)
+			nodetest.PartOf[joining.Joiner](m).NotFound(swim.Dial{Kind: swim.DialSeed}, tt.at, tt.err)
 			if strings.Count(lines.Text(), "[WARN]") != tt.warnings || !strings.Contains(lines.Text(), "join") {
 				t.Errorf("%+v:\n%s", tt, lines.Text())
 			}
 		})
 	}
 }
-
-func TestMain(m *testing.M) { testkit.RunWithoutLeaks(m) }

@@ -20,15 +20,15 @@ import (
 // protocol decides what the messages contain. This file carries the
 // messages, and adds the user states:
 //
-//	dialer:     dialComparison → askState → converse
+//	dialer:     DialComparison → askState → converse
 //	listener:   Answer → answerComparison → answerTurn
 //
 // The user states travel with the hello and its answer. If the hello has only a digest of the dialer's state, they
 // travel with the answer and the give, and only if the digests differ. The Delegate gets a state when the
 // comparison is settled. Otherwise whole tables follow, and bring the states again.
 
-// dialComparison is dialTables for a swim.Dial with Compare.
-func (e *Exchanger) dialComparison(d swim.Dial) (notifyUser func(), err error) {
+// DialComparison is dialTables for a swim.Dial with Compare.
+func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 	var x core.Comparison
 	var digest []byte
 	hello := func() envelope.Message {

@@ -68,10 +68,10 @@ func (e *Exchanger) checkCluster(remote *Remote) error {
 	return reason.ErrOtherCluster
 }
 
-// reportMerger logs some members of a cluster that becomes one with this node's cluster. It logs
+// ReportMerger logs some members of a cluster that becomes one with this node's cluster. It logs
 // nothing if the two tables have a member in common: this node has heard of the others by gossip,
 // or both nodes have joined through v0.7.0, which passes on no cluster id.
-func (e *Exchanger) reportMerger(remote *Remote) {
+func (e *Exchanger) ReportMerger(remote *Remote) {
 	members := make(map[string]*swim.Node)
 	for _, n := range e.driver.Running() {
 		members[n.Name] = n
@@ -108,7 +108,7 @@ func (e *Exchanger) Merge(remote *Remote) {
 		origin = origin.Partial()
 	}
 	if two {
-		e.reportMerger(remote)
+		e.ReportMerger(remote)
 		e.merger.Store(newMerger(e.driver.Running()))
 	}
 	e.inbox.Reserve(members)

@@ -23,15 +23,22 @@ func TestMergerIsLoggedOnlyWithoutACommonMember(t *testing.T) {
 			a, b := nodetest.Start(t, conf), nodetest.Start(t, nodetest.MockConfig(&network, "b"))
 			b.Join([]string{nodetest.Address(a)})
 			synctest.Wait()
-			var states []wire.NodeState
-			for name := range strings.FieldsSeq(table) {
+			names := strings.Fields(table)
+			msg := wire.PushPullHeader{Nodes: len(names) * pushpull.StateBatch}.Append(nil)
+			for _, name := range names {
 				state := wire.NodeState{Name: []byte(name[:1]), Addr: []byte{192, 0, 2, 1}, Port: 1}
 				if m := map[string]*memberlist.Memberlist{"a": a, "b": b}[name]; m != nil {
 					state.Addr, state.Port = m.LocalNode().Addr, m.LocalNode().Port
 				}
-				states = append(states, state)
+				for range pushpull.StateBatch { // so that the names are in different batches
+					msg = state.Append(msg)
+				}
 			}
-			exchangerOf(a).ReportMerger(pushpull.RemoteOf(states))
+			remote, err := readPushPull(a, msg, len(msg), true)
+			if err != nil {
+				t.Fatal(err)
+			}
+			exchangerOf(a).ReportMerger(remote)
 			if got := strings.Contains(lines.String(), "Two clusters are one now"); got != want {
 				t.Errorf("table %s: logged: %v", table, got)
 			}

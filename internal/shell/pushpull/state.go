@@ -195,17 +195,17 @@ func readStates(c *stream.Conn, n int, s *Remote) error {
 // adjoin reports whether b, which must not be empty, begins in memory where a ends.
 func adjoin(a, b []byte) bool { return cap(a) > len(a) && &a[:len(a)+1][len(a)] == &b[0] }
 
-// batches calls f with up to stateBatch states at a time, until f returns false. f must
+// batches calls f with up to StateBatch states at a time, until f returns false. f must
 // not keep the slice. If this is the last use of the states, batches frees them as it
 // goes, because the members made of them need memory at the same time.
 func (s *Remote) batches(last bool, f func(states []wire.NodeState) bool) {
-	room := batchPool.Get().(*[stateBatch]wire.NodeState)
+	room := batchPool.Get().(*[StateBatch]wire.NodeState)
 	defer batchPool.Put(room)
-	defer clear(room[:min(s.count(), stateBatch)]) // or the pool would keep the frame
+	defer clear(room[:min(s.count(), StateBatch)]) // or the pool would keep the frame
 	for i, e := range s.nodes {
 		for rest := e.bytes; e.n > 0; {
 			batch := room[:0]
-			for ; e.n > 0 && len(batch) < stateBatch; e.n-- {
+			for ; e.n > 0 && len(batch) < StateBatch; e.n-- {
 				batch = batch[:len(batch)+1]
 				rest, _ = batch[len(batch)-1].Decode(rest) // cannot fail: see readStates
 			}
@@ -219,11 +219,11 @@ func (s *Remote) batches(last bool, f func(states []wire.NodeState) bool) {
 	}
 }
 
-// stateBatch is how many node states are handled in one step. Such a step holds the driver's lock for
+// StateBatch is how many node states are handled in one step. Such a step holds the driver's lock for
 // a fraction of a millisecond, and its memory does not grow with the table.
-const stateBatch = 256
+const StateBatch = 256
 
-var batchPool = sync.Pool{New: func() any { return new([stateBatch]wire.NodeState) }}
+var batchPool = sync.Pool{New: func() any { return new([StateBatch]wire.NodeState) }}
 
 // UserState returns the user state that has come with the table.
 func (s *Remote) UserState() []byte { return s.user }

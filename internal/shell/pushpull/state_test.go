@@ -43,12 +43,15 @@ func TestGoldenPushPullsAreReadWhateverTheSegments(t *testing.T) {
 			if strings.Contains(v.Name, "label") {
 				c.Label = "blue"
 			}
-			s, err := readPushPull(nodetest.Start(t, c), bytes.Clone(b), step, strings.HasSuffix(v.Name, "_reply"))
+			m := nodetest.Start(t, c)
+			s, err := readPushPull(m, bytes.Clone(b), step, strings.HasSuffix(v.Name, "_reply"))
 			if err != nil {
 				t.Fatalf("%s: %v", v.Name, err)
 			}
-			names := s.Names()
-			var want []string
+			var names, want []string
+			for _, n := range exchangerOf(m).AsNodes(s) {
+				names = append(names, n.Name)
+			}
 			for _, n := range v.Fields.Nodes {
 				want = append(want, n.Name)
 			}

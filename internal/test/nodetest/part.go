@@ -8,7 +8,7 @@ import (
 )
 
 // PartOf returns the part of m that has the type T, such as driver.Driver. It is for the tests of a part whose rule shows
-// only in a whole node. Those are in the package with the suffix _test, which may import this one.
+// only in a whole node.
 func PartOf[T any](m *memberlist.Memberlist) *T {
 	parts := reflect.ValueOf(m).Elem()
 	for i := range parts.NumField() {

@@ -1,0 +1,9 @@
+package joining_test
+
+import (
+	"testing"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
+)
+
+func TestMain(m *testing.M) { testkit.RunWithoutLeaks(m) }
