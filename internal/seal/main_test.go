@@ -1,4 +1,4 @@
-package seal_test
+package seal
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package driver_test
+package nodetest_test
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package pushpull_test
+package nodetest_test
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package joining_test
+package nodetest_test
 
 import (
 	"io"
