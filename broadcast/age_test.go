@@ -104,6 +104,7 @@ func costsAfter(t *testing.T, pods int) (steady, rollout usage) {
 }
 
 func TestRolloutSendsTheHistoryFewTimes(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	const history = spareSenders / 2 * 45 // bytes
 	_, fresh := costsAfter(t, 0)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
@@ -39,7 +40,8 @@ func (c *cluster) withoutPackage() *atomic.Int64 {
 // The first release of this package sends nine copies of each message and of each of the three marks in a minute, and
 // twice that to members that have just joined.
 func TestMembersWithoutThePackageAreNotFlooded(t *testing.T) {
-	for _, tt := range []struct{ adopters, messages, most int }{{1, 1, 70}, {1, 50, 50*copies + 70}, {2, 1, 2 * 70}} {
+	cases := []struct{ adopters, messages, most int }{{1, 1, 70}, {1, 50, 50*copies + 70}, {2, 1, 2 * 70}}
+	for _, tt := range testkit.SampleUnlessRace(t, cases, cases[1:2]) {
 		inCluster(t, tt.adopters, func(c *cluster) {
 			calls := c.withoutPackage()
 			began := time.Now()

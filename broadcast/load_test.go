@@ -325,7 +325,7 @@ func TestSeveralSendersLoseNothingInAMinute(t *testing.T) {
 }
 
 func TestThrottledMemberLeavesTheOthers200PacketsASecond(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	testkit.Heavy(t)
 	runWorkload(t, workload{
 		members: 5, senders: 1, distant: 5, roundTrip: 100 * time.Millisecond, throttle: smallPackets,
@@ -355,6 +355,7 @@ func TestThrottledMemberWhoseQueueOverflowsStillSends(t *testing.T) {
 }
 
 func TestShortBacklogLosesNothingAndSlowsNoSender(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := startWorkload(t, workload{members: 2, senders: 1, size: 1000, rate: 800, receiveTakes: 10 * time.Millisecond})

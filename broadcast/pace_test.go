@@ -20,6 +20,7 @@ func (c *cluster) offerLoad(d time.Duration, senders ...*member) (sent int) {
 }
 
 func TestPaceIsQuickWhileThePeersKeepUp(t *testing.T) {
+	testkit.Long(t)
 	testkit.Heavy(t)
 	inCluster(t, 4, func(c *cluster) {
 		if sent := c.offerLoad(3*time.Second, c.members...); sent != 3000 {

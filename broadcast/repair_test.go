@@ -57,7 +57,8 @@ func TestBadLinkFlushesNoHealthyMember(t *testing.T) {
 
 func TestOutageIsRepaired(t *testing.T) {
 	testkit.Slow(t)
-	for _, outage := range []time.Duration{time.Second / 2, 15 * time.Second} {
+	outages := []time.Duration{time.Second / 2, 15 * time.Second}
+	for _, outage := range testkit.SampleUnlessRace(t, outages, outages[1:]) {
 		inCluster(t, 10, func(c *cluster) {
 			sent := c.traffic(2*time.Second, c.members...)
 			c.Partition([]string{"m3"})
@@ -126,7 +127,7 @@ func TestLossyMemberHandsItsLastMessagesOver(t *testing.T) {
 
 func TestSenderThatWasCutOffTellsWithin30s(t *testing.T) {
 	testkit.Slow(t)
-	inCluster(t, 32, func(c *cluster) {
+	inCluster(t, testkit.SampleUnlessRace(t, 32, 8), func(c *cluster) {
 		c.Partition([]string{"m0"})
 		c.must(c.members[0].Send(nil))
 		time.Sleep(130 * time.Second)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/keyfile"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // allHave checks the keys of some nodes, the primary one first.
@@ -86,7 +87,8 @@ func TestTwoRequestsToUseAKeyAtOnceBothSucceed(t *testing.T) {
 }
 
 func TestResumedMemberPassesOnNoExpiredQuery(t *testing.T) {
-	for _, size := range []int{3, 33} {
+	sizes := []int{3, 33}
+	for _, size := range testkit.SampleUnlessRace(t, sizes, sizes[:1]) {
 		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
 			run(t, func(c cluster) {
 				nodes := c.form(size, withOldKey)

@@ -96,7 +96,8 @@ func TestWiresFindAKilledProcessOverTCP(t *testing.T) {
 }
 
 func TestResetOfAllConnectionsKillsNobody(t *testing.T) {
-	for _, latency := range []time.Duration{time.Millisecond, 50 * time.Millisecond} {
+	latencies := []time.Duration{time.Millisecond, 50 * time.Millisecond}
+	for _, latency := range testkit.SampleUnlessRace(t, latencies, latencies[1:]) {
 		hubtest.Run(t, open, func(c *hubtest.Cluster) {
 			c.Network.SetFaults(memberlisttest.Faults{Latency: latency})
 			c.Grow(5, c.Authority.Config)

@@ -41,8 +41,8 @@ func stall(d time.Duration, result error) func() error {
 
 // duringWrite calls f while a member has begun a write with that fault. It does so for a coordinator and another voter,
 // among three voters and among five, of which two have no Dir. The group must then be whole, in the same epoch.
-func duringWrite(t *testing.T, fault func() error, f func(*cluster, *member)) {
-	for _, size := range []int{3, 5} {
+func duringWrite(t *testing.T, sizes []int, fault func() error, f func(*cluster, *member)) {
+	for _, size := range sizes {
 		for _, role := range []viewstatus.Role{viewstatus.RoleCoordinator, viewstatus.RoleVoter} {
 			t.Run(fmt.Sprint(role, " of ", size), func(t *testing.T) {
 				inBubble(t, 3, func(c *cluster) {
@@ -99,7 +99,8 @@ func (c *cluster) keepLeases(d time.Duration, members []*member) {
 }
 
 func TestVoterWhoseWritesFailLosesItsVote(t *testing.T) {
-	duringWrite(t, stall(100*ms, io.ErrShortWrite), func(c *cluster, m *member) {
+	sizes := testkit.SampleUnlessRace(t, []int{3, 5}, []int{3})
+	duringWrite(t, sizes, stall(100*ms, io.ErrShortWrite), func(c *cluster, m *member) {
 		c.keepLeases(3*lease, c.members[:3])
 		if s := m.Status(); s.StoreError == "" || s.Role != viewstatus.RoleMember {
 			c.Errorf("%+v", s)
@@ -108,7 +109,8 @@ func TestVoterWhoseWritesFailLosesItsVote(t *testing.T) {
 }
 
 func TestGroupGoesOnWithoutAVoterWhoseWriteHangs(t *testing.T) {
-	duringWrite(t, stall(6*lease, nil), func(c *cluster, m *member) {
+	sizes := testkit.SampleUnlessRace(t, []int{3, 5}, []int{3})
+	duringWrite(t, sizes, stall(6*lease, nil), func(c *cluster, m *member) {
 		c.forget(m)
 		c.keepLeases(4*lease, c.members[:2])
 		if !c.whole() || m.Status().LeaseLeft > 0 {
@@ -121,7 +123,7 @@ func TestGroupGoesOnWithoutAVoterWhoseWriteHangs(t *testing.T) {
 func TestShutdownWaitsForItsWrite(t *testing.T) {
 	testkit.Long(t)
 	for _, result := range []error{nil, io.ErrShortWrite} {
-		duringWrite(t, stall(time.Second, result), func(c *cluster, m *member) {
+		duringWrite(t, []int{3, 5}, stall(time.Second, result), func(c *cluster, m *member) {
 			began := time.Now()
 			c.check(m.Shutdown())
 			if took := time.Since(began); took != time.Second {
@@ -136,7 +138,7 @@ func TestShutdownWaitsForItsWrite(t *testing.T) {
 func TestLeaveDuringAWrite(t *testing.T) {
 	testkit.Long(t)
 	for _, result := range []error{nil, io.ErrShortWrite} {
-		duringWrite(t, stall(time.Second, result), func(c *cluster, m *member) {
+		duringWrite(t, []int{3, 5}, stall(time.Second, result), func(c *cluster, m *member) {
 			c.check(m.Leave(c.Context()))
 			c.kill(m)
 		})

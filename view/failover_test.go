@@ -93,7 +93,7 @@ func TestFailover(t *testing.T) {
 }
 
 func TestPartitions(t *testing.T) {
-	for run := range *runs {
+	for run := range testkit.SampleUnlessRace(t, *runs, 1) {
 		inBubble(t, *members, func(c *cluster) {
 			c.boot(*members)
 			others := (*members - 5) * (1 + run%3) / 3 // up to all that have no seat
@@ -119,7 +119,7 @@ func TestPartitions(t *testing.T) {
 }
 
 func TestAnyOfThreeZonesMayFail(t *testing.T) {
-	for run := range *runs {
+	for run := range testkit.SampleUnlessRace(t, *runs, 1) {
 		inBubble(t, 1, func(c *cluster) {
 			var zones [3][]*member
 			for n, i := range rand.Perm(15) { // the first voters may all be in one zone

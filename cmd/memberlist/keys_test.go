@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 func TestKeysChangesNothingOnAnAgentThatHasNotJoined(t *testing.T) {
-	for _, seeds := range []string{"-join=10.0.0.99", "-join=10.0.0.99,10.0.0.6", "-join=file:missing", "-join=10.0.0.6,file:missing"} {
+	joins := []string{"-join=10.0.0.99", "-join=10.0.0.99,10.0.0.6", "-join=file:missing", "-join=10.0.0.6,file:missing"}
+	for _, seeds := range testkit.SampleUnlessRace(t, joins, joins[1:3]) {
 		withCluster(t, func(t *testing.T, c *cluster) {
 			c.check("leave -agent http://c2", exitOK)
 			before, _ := os.ReadFile("c2.keys")

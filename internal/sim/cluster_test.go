@@ -27,7 +27,7 @@ func (c *Cluster) must(t *testing.T) {
 }
 
 func TestSimJoin(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range testkit.Sample[uint64](t, 5, 1) {
 		c := New(Options{Nodes: 20, Seed: seed, Link: LocalLink, Check: true})
 		c.StartAll()
 		agreed := c.RunUntil(10*time.Second, 100*time.Millisecond, func() bool {

@@ -75,7 +75,7 @@ func TestForgedClusterIDsSeparateNobody(t *testing.T) {
 // A member stops without Leave. A member of another cluster gets its name and its address at once, and answers
 // its pings. The first push/pull with it makes the member suspect.
 func TestNamesakeInAnotherClusterKeepsNobodyListed(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range testkit.Sample[uint64](t, 20, 2) {
 		c := New(Options{Nodes: 16, Clusters: 2, Seed: seed, Link: LocalLink})
 		c.StartAll()
 		c.Run(time.Minute)

@@ -160,7 +160,8 @@ func (c *Cluster) countDeaths() *int {
 
 func TestDetectNoFalseDeathUnderLoss(t *testing.T) {
 	testkit.Slow(t)
-	for _, loss := range []float64{0.05, 0.10, 0.20, 0.30} {
+	losses := []float64{0.05, 0.10, 0.20, 0.30}
+	for _, loss := range testkit.Sample(t, losses, losses[3:]) {
 		deaths := 0
 		for seed := range runsOf(1, 10) {
 			link := fixedLink
@@ -344,7 +345,8 @@ func TestDetectFrozen(t *testing.T) {
 
 // TestDetectPartition measures how long a cluster takes to heal after a partition.
 func TestDetectPartition(t *testing.T) {
-	for _, minority := range []int{1, 16} {
+	minorities := []int{1, 16}
+	for _, minority := range testkit.Sample(t, minorities, minorities[1:]) {
 		for _, outage := range []time.Duration{10 * time.Second, time.Minute, 10 * time.Minute, 24 * time.Hour} {
 			if outage == 24*time.Hour && !*detectFlag {
 				continue

@@ -76,9 +76,10 @@ func TestSlowMemberDoesNotProlongTheProbesOfASilentHost(t *testing.T) {
 
 func TestSlowMemberThatBecomesLossyIsHidden(t *testing.T) {
 	testkit.Slow(t)
+	seeds := testkit.Sample[uint64](t, 4, 1)
 	for _, roundTrip := range []time.Duration{450 * time.Millisecond, 600 * time.Millisecond, 900 * time.Millisecond} {
 		t.Run(roundTrip.String(), func(t *testing.T) {
-			for seed := range uint64(4) {
+			for seed := range seeds {
 				r := newGrayRun(8, 1, seed, nil)
 				r.delay(roundTrip)
 				r.Run(2 * time.Minute)
@@ -149,7 +150,7 @@ func TestHalfLostLeavesAtMostThreeTimesInHalfAnHour(t *testing.T) {
 func TestTwoLossyMembersOfEightGo(t *testing.T) {
 	testkit.Slow(t)
 	var slowest time.Duration
-	for seed := range cmp.Or(*graySeeds, 6) {
+	for seed := range cmp.Or(*graySeeds, testkit.Sample[uint64](t, 6, 1)) {
 		r := newGrayRun(8, 2, seed, nil)
 		began := r.lose(bothWays(0.7), time.Minute)
 		r.lose(simnet.NodeLoss{}, time.Minute)

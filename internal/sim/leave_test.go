@@ -89,7 +89,7 @@ func TestRepeatedLeaveMessagesRemoveNobody(t *testing.T) {
 // R36: Leave ends when three members have confirmed the leave message, and the process may end at
 // once. The other members learn it from these three, even if packets are lost.
 func TestLeaveMessageReachesAllAfterImmediateExit(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range testkit.Sample[uint64](t, 20, 2) {
 		link := LocalLink
 		link.Loss = 0.2
 		c := New(Options{Nodes: 10, Seed: seed, Link: link, Warm: true, Check: true})
@@ -115,7 +115,8 @@ func TestLeaveMessageReachesAllAfterImmediateExit(t *testing.T) {
 // A member that leaves has left for all others in less than ProbeTimeout, although they
 // give it the time to refute.
 func TestLeaveIsKnownQuickly(t *testing.T) {
-	for _, n := range []int{3, 32, 128} {
+	sizes := []int{3, 32, 128}
+	for _, n := range testkit.Sample(t, sizes, sizes[:2]) {
 		c := New(Options{Nodes: n, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 		c.Run(5 * time.Second)
 		began, last, told := c.Net.Now(), time.Duration(0), 0
@@ -136,7 +137,7 @@ func TestLeaveIsKnownQuickly(t *testing.T) {
 
 // A node leaves as soon as Join returns, when only the member that it has joined knows it.
 func TestLeaveMessageMayOvertakeTheJoin(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range testkit.Sample[uint64](t, 50, 5) {
 		c := New(Options{Nodes: 16, Seed: seed, Link: LocalLink, Warm: true})
 		visitor := c.Nodes[3]
 		c.leave(visitor)
@@ -212,7 +213,7 @@ func TestJoiningNodeListsNoMemberThatHasLeft(t *testing.T) {
 	const size, joining = 6, 6
 	link := LocalLink
 	link.Loss = 0.02
-	for seed := range uint64(testkit.Size(300, 50)) {
+	for seed := range testkit.Sample(t, testkit.Size[uint64](300, 50), 20) {
 		c := New(Options{Nodes: size + joining, Absent: joining, Seed: seed, Link: link, Warm: true})
 		c.Run(12 * time.Second)
 		within := func(d time.Duration, f func()) { c.After(time.Duration(c.rng.Int64N(int64(d))), f) }

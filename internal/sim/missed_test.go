@@ -110,6 +110,7 @@ func timeToRepair(t *testing.T, size int, seed uint64, outage time.Duration, cha
 
 func TestListsAreRightSoonAfterAnOutage(t *testing.T) {
 	testkit.Slow(t)
+	seeds := testkit.Sample(t, 20, 2)
 	for _, size := range testkit.Sample(t, []int{3, 8, 33, 200}, []int{8}) {
 		for _, outage := range []time.Duration{time.Second, 5 * time.Second, 10 * time.Second, 25 * time.Second, time.Minute} {
 			for _, change := range missedChanges {
@@ -117,7 +118,7 @@ func TestListsAreRightSoonAfterAnOutage(t *testing.T) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%d/%v/%s", size, outage, change.name), func(t *testing.T) {
-					limit, runs := 5*time.Second, 20
+					limit, runs := 5*time.Second, seeds
 					if outage > 10*time.Second {
 						limit = 15 * time.Second
 					}

@@ -59,7 +59,7 @@ func TestCrashedMemberIsSoonFoundElsewhere(t *testing.T) {
 func TestWaitingNamesakeGetsTheName(t *testing.T) {
 	for how, end := range map[string]func(*Cluster, *Node){"leaves": (*Cluster).leave, "is killed": (*Cluster).kill} {
 		for _, overlap := range []time.Duration{2 * time.Second, 20 * time.Second, 5 * time.Minute} {
-			for seed := range uint64(10) {
+			for seed := range testkit.Sample[uint64](t, 10, 1) {
 				c := warmCluster(8, seed, LocalLink, nil)
 				owner, namesake := c.Nodes[1], c.Nodes[2]
 				c.leave(namesake)

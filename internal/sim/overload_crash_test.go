@@ -41,7 +41,7 @@ func TestProtectionEndsWithTheOverload(t *testing.T) {
 
 // With heavy loss, the few packets that are enough for a crash on a good network would miss some members.
 func TestCrashIsKnownAsSoonWithLoss(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	link := LocalLink
 	link.Loss = 0.2
 	var took []time.Duration
@@ -64,7 +64,7 @@ func (c *Cluster) cost(end func(*Cluster, *Node)) float64 {
 
 // A crash takes two updates instead of one, and a last look. On a shared CPU, that must not cause late probes and questions.
 func TestCrashCostsLittleMoreThanALeave(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	const nodes = 200
 	for _, cores := range []float64{0, idleCores(nodes)} {
 		costOf := func(end func(*Cluster, *Node)) float64 {

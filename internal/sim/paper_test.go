@@ -99,7 +99,8 @@ func firstProbe(t *testing.T, seed uint64, nodes int) float64 {
 // period.
 func TestPaperDetectionTime(t *testing.T) {
 	testkit.Slow(t)
-	for _, tt := range []struct{ nodes, runs int }{{16, 400}, {48, 150}} {
+	sizes := []struct{ nodes, runs int }{{16, 400}, {48, 150}}
+	for _, tt := range testkit.Sample(t, sizes, sizes[:1]) {
 		var waits, periods []float64
 		for seed := range uint64(tt.runs) {
 			w := firstProbe(t, seed, tt.nodes)
@@ -275,6 +276,7 @@ func TestPaperFalseDetection(t *testing.T) {
 // TestPaperSuspicionLowersFalsePositives: SWIM, section 4.2 and figure 4, with 10 % loss.
 // Without a suspicion that a member can refute, every failed probe is a false death.
 func TestPaperSuspicionLowersFalsePositives(t *testing.T) {
+	testkit.Long(t)
 	deaths := func(mult int) float64 {
 		_, d := lossyRun(t, 7, 24, 0.1, 3*time.Minute, func(p *swim.Params) {
 			paperParams(plainSWIM())(p)

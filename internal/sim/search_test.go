@@ -62,16 +62,21 @@ func TestSimMinimise(t *testing.T) {
 // Each runs twice, with the same trace.
 func TestSimScripts(t *testing.T) {
 	testkit.Slow(t)
+	repeatAll := testkit.Sample(t, true, false) // or only the first case of each file
 	script.Walk(t, "testdata/*.txt", func(t *testing.T) func(script.Command) string {
+		repeat := true
 		return func(cmd script.Command) string {
 			c, err := ParseCase(cmd.Name + " " + cmd.Line + "\n" + strings.Join(cmd.Input, "\n"))
 			if err != nil {
 				t.Fatalf("%s: %v", cmd.Pos, err)
 			}
 			r := c.Run(nil)
-			if again := c.Run(nil); again.Hash != r.Hash || again.Events != r.Events {
-				t.Errorf("%s: two runs of the same seed differ: %x and %x", cmd.Pos, r.Hash, again.Hash)
+			if repeat {
+				if again := c.Run(nil); again.Hash != r.Hash || again.Events != r.Events {
+					t.Errorf("%s: two runs of the same seed differ: %x and %x", cmd.Pos, r.Hash, again.Hash)
+				}
 			}
+			repeat = repeatAll
 			if r.Err != nil {
 				return r.Err.Error()
 			}

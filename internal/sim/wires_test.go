@@ -319,7 +319,8 @@ func TestRollingRestart(t *testing.T) {
 // However soon a new process takes the place of a killed one, it is a member a second later, and
 // stays one.
 func TestSuccessorIsNotBuried(t *testing.T) {
-	for after := time.Duration(0); after < 300*time.Millisecond; after += 5 * time.Millisecond {
+	step := testkit.Sample(t, 5*time.Millisecond, 50*time.Millisecond)
+	for after := time.Duration(0); after < 300*time.Millisecond; after += step {
 		c := warmCluster(16, uint64(after), LocalLink, nil)
 		c.kill(c.Nodes[1])
 		c.Run(after)

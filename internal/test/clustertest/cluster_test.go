@@ -87,11 +87,13 @@ func inCluster(t *testing.T, n int, edit func(*memberlist.Config), f func(t *tes
 	})
 }
 
-// eachSize runs f with clusters of several sizes: with 3 members no other member can
-// confirm a suspicion, with 16 some can and the suspicion lasts longer, and with 64 gossip
-// needs several hops.
-func eachSize(t *testing.T, f func(t *testing.T, c *cluster)) {
-	for _, n := range testkit.Size([]int{3, 16, 64}, []int{3, 16}) {
+// clusterSizes differ in kind: with 3 members no other member can confirm a suspicion, with 16 some
+// can and the suspicion lasts longer, and with 64 gossip needs several hops.
+var clusterSizes = testkit.Size([]int{3, 16, 64}, []int{3, 16})
+
+// eachSize runs f with a cluster of each size.
+func eachSize(t *testing.T, sizes []int, f func(t *testing.T, c *cluster)) {
+	for _, n := range sizes {
 		t.Run(fmt.Sprintf("%d members", n), func(t *testing.T) { inCluster(t, n, nil, f) })
 	}
 }

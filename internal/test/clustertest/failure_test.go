@@ -12,7 +12,7 @@ import (
 // after the longest one at the latest.
 func TestClusterCrashIsDetectedInTime(t *testing.T) {
 	testkit.Long(t)
-	eachSize(t, func(t *testing.T, c *cluster) {
+	eachSize(t, clusterSizes, func(t *testing.T, c *cluster) {
 		n := len(c.members)
 		shortest, longest := suspicionBounds(n)
 		victim := c.crash(n / 2)

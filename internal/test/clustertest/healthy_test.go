@@ -11,7 +11,7 @@ import (
 
 func TestClusterMetadataReachesAll(t *testing.T) {
 	testkit.Long(t)
-	eachSize(t, func(t *testing.T, c *cluster) {
+	eachSize(t, clusterSizes, func(t *testing.T, c *cluster) {
 		for _, m := range c.members {
 			c.told(m.name, "join")
 		}
@@ -26,7 +26,8 @@ func TestClusterMetadataReachesAll(t *testing.T) {
 
 func TestClusterLeaveIsSeenAsLeft(t *testing.T) {
 	testkit.Slow(t)
-	eachSize(t, func(t *testing.T, c *cluster) {
+	sizes := testkit.Sample(t, clusterSizes, clusterSizes[:2])
+	eachSize(t, sizes, func(t *testing.T, c *cluster) {
 		leaver := c.remove(1)
 		if err := leaver.Leave(10 * time.Second); err != nil {
 			t.Errorf("Leave: %v", err)

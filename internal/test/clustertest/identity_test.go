@@ -41,7 +41,8 @@ func TestClustersStayApartWhenAnAddressIsRecycled(t *testing.T) {
 // to the other cluster, and the two clusters begin push/pulls with each other.
 func TestClustersStayApartWhenAnAddressIsRecycledAtOnce(t *testing.T) {
 	testkit.Heavy(t)
-	for _, name := range []string{"x3", memberName(1)} {
+	names := []string{"x3", memberName(1)}
+	for _, name := range testkit.Sample(t, names, names[1:]) {
 		inTwoClusters(t, func(t *testing.T, c, other *cluster) {
 			lost := c.remove(1)
 			addr := netip.MustParseAddrPort(lost.LocalNode().Address())

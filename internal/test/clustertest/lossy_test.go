@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 	"github.com/swimguard/memberlist/serf"
 )
@@ -55,7 +56,8 @@ func TestLossyMemberLeavesAndJoinsOnce(t *testing.T) {
 }
 
 func TestLossyMemberBlamesOnlyItsLoss(t *testing.T) {
-	for _, lasts := range []time.Duration{10 * time.Second, 20 * time.Second, 40 * time.Second, 2 * time.Minute} {
+	durations := []time.Duration{10 * time.Second, 20 * time.Second, 40 * time.Second, 2 * time.Minute}
+	for _, lasts := range testkit.SampleUnlessRace(t, durations, durations[:1]) {
 		inSite(t, 5, func(s *site) {
 			time.Sleep(time.Minute)
 			loseMostPackets(s.network, "m0")

@@ -252,7 +252,8 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 }
 
 func TestRoutineOperationsRaiseNoProblemAndNoWarning(t *testing.T) {
-	for _, n := range []int{2, 3, 6} {
+	sizes := []int{2, 3, 6}
+	for _, n := range testkit.SampleUnlessRace(t, sizes, sizes[:2]) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			inSite(t, n, func(s *site) {
 				for _, down := range []time.Duration{0, 3 * time.Second, 30 * time.Second} {

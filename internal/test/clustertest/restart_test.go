@@ -36,7 +36,8 @@ func TestClusterQuickRestartAtTheSameAddress(t *testing.T) {
 func TestClusterQuickRestartAtANewAddress(t *testing.T) {
 	testkit.Slow(t)
 	const reserved = 10 * time.Second
-	eachSize(t, func(t *testing.T, c *cluster) { restartElsewhere(t, c, 0) })
+	sizes := testkit.Sample(t, clusterSizes, clusterSizes[:2])
+	eachSize(t, sizes, func(t *testing.T, c *cluster) { restartElsewhere(t, c, 0) })
 	reclaim := func(conf *memberlist.Config) { conf.DeadNodeReclaimTime = reserved }
 	inCluster(t, 8, reclaim, func(t *testing.T, c *cluster) { restartElsewhere(t, c, reserved) })
 }
@@ -130,8 +131,9 @@ func (c *cluster) newAddress(name string) *memberlisttest.Transport {
 }
 
 func TestGossipBringsTheLeaveMessageAcrossABrokenLink(t *testing.T) {
+	leavers := testkit.SampleUnlessRace(t, 10, 2)
 	inCluster(t, 32, nil, func(t *testing.T, c *cluster) {
-		for n := 31; n > 21; n-- {
+		for n := 31; n > 31-leavers; n-- {
 			c.settle(10 * time.Second)
 			leaver := c.remove(1)
 			c.network.Cut(leaver.LocalNode().Name, c.members[0].LocalNode().Name)

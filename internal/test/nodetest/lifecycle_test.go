@@ -320,7 +320,7 @@ func TestPushPullAloneStopsWithShutdown(t *testing.T) {
 // leaving. Every call returns, no callback starts afterwards, and no goroutine is left.
 func TestShutdownAtEveryPoint(t *testing.T) {
 	testkit.Slow(t)
-	for seed := range uint64(150) {
+	for seed := range testkit.SampleUnlessRace[uint64](t, 150, 30) {
 		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			var network memberlist.MockNetwork

@@ -41,8 +41,9 @@ func waitForGoroutines(timeout time.Duration) string {
 // A goroutine that has reported its end may still have to return. So Goroutines yields
 // the processor and looks again, up to a thousand times.
 func Goroutines() (stacks string) {
+	buf := make([]byte, 1<<20)
 	for range 1000 {
-		stacks = memberlistStacks()
+		stacks = memberlistStacks(buf)
 		if stacks == "" {
 			return ""
 		}
@@ -51,8 +52,7 @@ func Goroutines() (stacks string) {
 	return stacks
 }
 
-func memberlistStacks() string {
-	buf := make([]byte, 1<<20)
+func memberlistStacks(buf []byte) string {
 	buf = buf[:runtime.Stack(buf, true)]
 	var found []string
 	for i, g := range strings.Split(string(buf), "\n\n") {

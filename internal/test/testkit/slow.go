@@ -37,7 +37,17 @@ func Sample[T any](t *testing.T, all, few T) T {
 	return few
 }
 
-// runsWhole reports whether long tests run. Only Long and Sample call it.
+// SampleUnlessRace is Sample, but returns all in make race too. It is for cases that the race
+// detector should see after each change.
+func SampleUnlessRace[T any](t *testing.T, all, few T) T {
+	t.Helper()
+	if runsWhole(t) || RaceEnabled {
+		return all
+	}
+	return few
+}
+
+// runsWhole reports whether long tests run. Only Long, Sample and SampleUnlessRace call it.
 func runsWhole(t *testing.T) bool {
 	t.Helper()
 	caller, _, _, _ := runtime.Caller(2)

@@ -117,7 +117,8 @@ func TestKeysThatStayAreHeldWithoutAPause(t *testing.T) {
 }
 
 func TestPartitions(t *testing.T) {
-	for _, others := range []int{8, 14, 27} {
+	sizes := []int{8, 14, 27}
+	for _, others := range testkit.Sample(t, sizes, sizes[1:2]) {
 		seeds(t, fmt.Sprint(others), 20, func(t *testing.T, seed int) {
 			w := newWorld(t, seed, 3).boot(32)
 			off := slices.Concat(w.where(isCoordinator), w.pick(isFollower, 1), w.pick(isPlain, others))

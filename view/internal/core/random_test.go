@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	schedules = flag.Int("schedules", 24, "random schedules, shared among the kinds of group")
+	schedules = flag.Int("schedules", 24, "random schedules, shared among the kinds of group; use it with -run")
 	firstSeed = flag.Int("seed", 0, "seed of the first schedule")
 )
 
@@ -178,7 +178,8 @@ func hasWishes(h *host) bool {
 
 func TestRandomSchedules(t *testing.T) {
 	sums := make([]struct{ runs, views, leaders, breaches, overlaps int }, len(groupKinds))
-	for seed := *firstSeed; seed < *firstSeed+*schedules; seed++ {
+	count := testkit.Sample(t, *schedules, len(groupKinds))
+	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		w := schedule(t, seed, func(*world) {})
 		if !w.until(3*time.Minute, func() bool { return w.whole() && w.allRun() && !slices.ContainsFunc(w.hosts, hasWishes) }) {
 			t.Errorf("-seed %d: no view of all in which each job runs\n%s", seed, w.dump())
