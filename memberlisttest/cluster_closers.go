@@ -20,7 +20,7 @@ type closer struct {
 // an error, then Shutdown. If the member was running and M itself declares the other method with a
 // context, that one goes first in two cases:
 //
-//   - The preferred method is inherited. It then always follows.
+//   - The preferred method is the Close of an http.Server, which can always follow.
 //   - Stop ends the member, and the other method is Shutdown. The preferred one then follows only
 //     if the Memberlist still runs.
 func (c *Cluster[M]) closers(p *process[M]) []closer {
@@ -33,7 +33,7 @@ func (c *Cluster[M]) closers(p *process[M]) []closer {
 	switch {
 	case !p.wasRunning, len(declared) == 0, declared[0].name == all[0].name:
 		return all
-	case inherits(p.member, all[0].name): // such as the Close of an http.Server
+	case declaringPackage(reflect.TypeOf(p.member), all[0].name) == "net/http":
 		return slices.Insert(all, 0, declared[0])
 	case p.stopped && declared[0].name == "Shutdown":
 		all[0] = all[0].onlyIf(p.transport.isOpen) // Shutdown may only drain, and leave the rest to Close
@@ -64,7 +64,7 @@ func closersOf(service any) []closer {
 	var own, inherited []closer
 	for _, c := range append(plainClosers(service), contextClosers(service)...) {
 		switch {
-		case isFromLibrary(reflect.TypeOf(service), c.name):
+		case slices.Contains(embeddable, declaringPackage(reflect.TypeOf(service), c.name)):
 			inherited = append(inherited, c)
 		case own == nil:
 			own = append(own, c)
@@ -116,14 +116,14 @@ func neverFails(name string, call func(context.Context)) closer {
 // embeddable has the packages with a type that a service may embed, and that has a closer.
 var embeddable = []string{module, module + "/ring", module + "/serf", module + "/view"}
 
-// isFromLibrary reports whether a type of this library declares the method that t has under this
+// declaringPackage returns the package of the type that declares the method that t has under this
 // name. Like the compiler, it looks at t first, and then at the embedded types level by level.
-func isFromLibrary(t reflect.Type, method string) bool {
+func declaringPackage(t reflect.Type, method string) string {
 	queue := []reflect.Type{withoutPointer(t)}
 	for i := 0; i < len(queue); i++ {
 		t := queue[i]
 		if declares(t, method) || declares(reflect.PointerTo(t), method) {
-			return slices.Contains(embeddable, t.PkgPath())
+			return t.PkgPath()
 		}
 		for f := 0; t.Kind() == reflect.Struct && f < t.NumField(); f++ {
 			inner := withoutPointer(t.Field(f).Type)
@@ -132,7 +132,7 @@ func isFromLibrary(t reflect.Type, method string) bool {
 			}
 		}
 	}
-	return false
+	return ""
 }
 
 // declares reports whether t has this method in its source. The compiler generates an inherited one.

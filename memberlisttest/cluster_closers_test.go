@@ -56,6 +56,10 @@ type closeOverShutdown struct{ abruptClose }
 
 func (s closeOverShutdown) Close() error { return s.leave("outer Close") }
 
+type shutdownOverClose struct{ leavingClose }
+
+func (s shutdownOverClose) Shutdown(context.Context) error { return s.Close() }
+
 type base struct{ *app }
 
 func (s base) Shutdown() error { return s.leave("Shutdown") }
@@ -76,6 +80,7 @@ func TestStopPrefersTheGracefulCloser(t *testing.T) {
 		{func(a *app) member { return &abruptClose{a} }, "[Shutdown]", "[Close]", "[Close]"},
 		{func(a *app) member { return leavingClose{a} }, "[Shutdown Close]", "[Close]", "[Close]"},
 		{func(a *app) member { return closeOverShutdown{abruptClose{a}} }, "[outer Close]", "[outer Close]", "[outer Close]"},
+		{func(a *app) member { return shutdownOverClose{leavingClose{a}} }, "[Close]", "[Close]", "[Close]"},
 		{func(a *app) member { return withoutClose{abruptClose{a}} }, "[Shutdown]", "[Shutdown]", "[Shutdown]"},
 		{func(a *app) member { return closeOverBase{base{a}} }, "[Shutdown]", "[Shutdown]", "[Shutdown]"},
 	} {
