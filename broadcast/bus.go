@@ -26,11 +26,12 @@ type Options struct {
 
 	// Missed reports that one or more messages of the member from are lost for good, after a pause
 	// or partition, heavy packet loss or a slow Receive. It cannot say which ones, so discard or
-	// reload all that they could have changed: a cache clears itself. Later messages arrive as
-	// usual, and Receive may run during the call.
+	// reload all that they could have changed: a cache clears itself, and drops the loads in
+	// progress. Calls of Missed come one at a time and may block, while Receive goes on.
 	//
 	// Only messages sent after this node's Create count. After an outage, the call comes within
-	// 30 s of when the members reach each other again, even if the sender has stopped.
+	// 30 s of when the members reach each other again, even if the sender has stopped. None comes during
+	// the outage, so let cached entries expire too.
 	Missed func(from string)
 }
 

@@ -16,7 +16,8 @@
 //		})
 //	}
 //
-// [NewClusterWithSeeds] runs your own service on each member. To do without a [Cluster], make a
+// [NewClusterWithSeeds] runs your own service on each member, and [NewClusterOf] a type that does
+// not join by itself, such as a broadcast.Bus. To do without a [Cluster], make a
 // [Network] with [New] inside the bubble, and shut each Memberlist down before the bubble ends.
 // The manual has examples, and says what the cluster does not model:
 // https://github.com/swimguard/memberlist/blob/main/docs/testing.md

@@ -27,7 +27,8 @@ import (
 //     names the node itself, or fails to find any address.
 //
 // Any other node stays unready until it has joined, as does one whose join a seed refuses. In
-// Kubernetes the seed must be a headless Service, because a cluster IP leads only to ready pods.
+// Kubernetes the seed must be a headless Service with publishNotReadyAddresses, because others
+// lead only to ready pods.
 //
 // Ready fails again once the node has begun to leave or is shut down, while another node has its
 // name, while the others cannot reach its address, and while it knows that they hide it for packet
