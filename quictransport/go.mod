@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/quic-go/quic-go v0.67.0
-	github.com/swimguard/memberlist v0.0.0-20270101223255-29340ea4a64c
+	github.com/swimguard/memberlist v0.0.0-20270102042945-33e539a533f1
 )
 
 require (
