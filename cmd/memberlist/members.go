@@ -65,7 +65,7 @@ var membersVerb = verb{
 				c.printMembers(members, states)
 			}
 			if states["alive"] < expect {
-				return exitError{exitNo, fmt.Sprintf("%d of %s are alive", states["alive"], display.Count(expect, "expected member"))}
+				return exitError{exitNo, fmt.Sprintf("%d of %d expected members are alive", states["alive"], expect)}
 			}
 			return nil
 		}

@@ -26,7 +26,7 @@ func TestUsageErrorsNameTheRightFlag(t *testing.T) {
 		"tags -tag role=web":   "use -set",
 		"tags -remove role":    "use -delete",
 		"members failed":       "-state",
-		"members -addr a":      "use -agent",
+		"members -url a":       "use -agent",
 		"members -seeds a":     "unknown flag -seeds\n",
 		"query q -node a":      "use -member",
 		"simulate -nodes 5":    "use -n",
@@ -35,8 +35,6 @@ func TestUsageErrorsNameTheRightFlag(t *testing.T) {
 		"agent -addr a":        "use -bind",
 		"agent -cluster a":     "use -label",
 		"agent -verbose":       "use -log",
-		"agent 127.0.0.1:7946": "use -join",
-		"agent role=web":       "use -tag",
 		"agent -config a.json": `use "join"`,
 	} {
 		if got := printedBy(command); !strings.Contains(got, want) {
@@ -70,12 +68,5 @@ func TestInfoNamesSuspects(t *testing.T) {
 		if !strings.Contains(got, tt.want) {
 			t.Errorf("%s: got %q, want %q in it", tt.command, got, tt.want)
 		}
-	}
-}
-
-func TestOneExpectedMemberIsSingular(t *testing.T) {
-	got := printedBy("members -expect 1 -agent http://a")
-	if !strings.Contains(got, "0 of 1 expected member ") {
-		t.Errorf("got %q", got)
 	}
 }

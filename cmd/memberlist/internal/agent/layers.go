@@ -64,7 +64,7 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 		return nil, err
 	}
 	if len(o.ignored) > 0 && !asSerf {
-		return nil, fmt.Errorf("unexpected argument %q%s", o.ignored[0], strayHint(o.ignored[0]))
+		return nil, fmt.Errorf("unexpected argument %q", o.ignored[0])
 	}
 	for _, dir := range o.serf.skipped {
 		if names := unreadIn(dir); len(names) > 0 {

@@ -36,17 +36,6 @@ func checkStray(place int, word string) error {
 	return nil
 }
 
-// strayHint names the flag for an unexpected argument that looks like a tag or an address.
-func strayHint(word string) string {
-	switch {
-	case strings.Contains(word, "="):
-		return "; for a tag, use -tag"
-	case strings.ContainsAny(word, ".:"):
-		return "; for an address to join, use -join"
-	}
-	return ""
-}
-
 // isSecretsName reports whether a tag is named like a setting of Serf that has a secret, as after a misplaced brace.
 func isSecretsName(tag string) bool {
 	return tag == "encrypt_key" || tag == "keyring_file" || tag == "rpc_auth"

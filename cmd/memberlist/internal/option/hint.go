@@ -10,7 +10,7 @@ import (
 
 // synonyms has, for a flag, the words that users try in its place.
 var synonyms = map[string][]string{
-	"agent":  {"addr", "address", "host", "http-addr", "socket", "url"},
+	"agent":  {"http-addr", "socket", "url"},
 	"bind":   {"addr", "address", "listen"},
 	"delete": {"remove", "rm", "unset"},
 	"join":   {"peer", "peers", "seed", "seeds"},
