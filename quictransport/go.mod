@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/quic-go/quic-go v0.67.0
-	github.com/swimguard/memberlist v0.0.0-20270102042945-33e539a533f1
+	github.com/swimguard/memberlist v0.0.0-20270102052348-daacadd9c0ca
 )
 
 require (
