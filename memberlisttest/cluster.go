@@ -47,12 +47,11 @@ type Cluster[M any] struct {
 
 // process is a member from one start to its end.
 type process[M any] struct {
-	name       string
-	transport  *Transport
-	list       *memberlist.Memberlist
-	closed     <-chan struct{} // the service's closers have returned; nil until they are called
-	stopped    bool            // by Stop, and not by Kill or the cleanup
-	wasRunning bool            // when the cluster ended it; otherwise the test may have called a closer itself
+	name      string
+	transport *Transport
+	list      *memberlist.Memberlist
+	closed    <-chan struct{} // the service's closers have returned; nil until they are called
+	stopped   bool            // Stop was called while the member ran
 
 	created       <-chan struct{} // the constructor has ended, and the following fields are set
 	member        M
@@ -118,8 +117,9 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 //
 // To end a member, call [Cluster.Stop] and not the service's own method. Stop calls the service's
 // Shutdown or Close, which may take a context; so do Kill and the end of the test. If M declares
-// Shutdown(ctx) and Close(), Stop begins with the first, and the others call the second. A method
-// that M inherits may be called after its own. To choose for yourself, return a wrapper that has
+// Shutdown(ctx) and also has Close(), even from an embedded http.Server, Stop begins with the first,
+// and the others call the second. A method that M inherits may be called after its own.
+// To choose for yourself, return a wrapper that has
 // only one of them. The test fails if that method or create takes over five minutes, or over
 // [Cluster.Timeout] if that is longer.
 func NewClusterWithSeeds[M interface{ Memberlist() *memberlist.Memberlist }](t testing.TB, size int, create func(conf *memberlist.Config, seeds []string) (M, error)) *Cluster[M] {

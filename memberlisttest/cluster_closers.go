@@ -17,12 +17,11 @@ type closer struct {
 // none that takes a context: its tests may call the others, and few services can be closed twice.
 //
 // If M has both methods, NewClusterWithSeeds prefers one without a context, then one that returns
-// an error, then Shutdown. If the member was running and M itself declares the other method with a
-// context, that one goes first in two cases:
+// an error, then Shutdown. If Stop ends a running member, and M itself declares the other method
+// with a context, that one goes first in two cases:
 //
 //   - The preferred method is the Close of an http.Server, which can always follow.
-//   - Stop ends the member, and the other method is Shutdown. The preferred one then follows only
-//     if the Memberlist still runs.
+//   - The other method is Shutdown. The preferred one then follows only if the Memberlist still runs.
 func (c *Cluster[M]) closers(p *process[M]) []closer {
 	if !c.serviceJoins {
 		plain := plainClosers(p.member)
@@ -31,11 +30,11 @@ func (c *Cluster[M]) closers(p *process[M]) []closer {
 	all := closersOf(p.member)
 	declared := slices.DeleteFunc(contextClosers(p.member), func(c closer) bool { return inherits(p.member, c.name) })
 	switch {
-	case !p.wasRunning, len(declared) == 0, declared[0].name == all[0].name:
+	case !p.stopped, len(declared) == 0, declared[0].name == all[0].name:
 		return all
 	case declaringPackage(reflect.TypeOf(p.member), all[0].name) == "net/http":
 		return slices.Insert(all, 0, declared[0])
-	case p.stopped && declared[0].name == "Shutdown":
+	case declared[0].name == "Shutdown":
 		all[0] = all[0].onlyIf(p.transport.isOpen) // Shutdown may only drain, and leave the rest to Close
 		return slices.Insert(all, 0, declared[0])
 	default:

@@ -71,18 +71,18 @@ func (s closeOverBase) Close() error { return s.note("Close") }
 func TestStopPrefersTheGracefulCloser(t *testing.T) {
 	type member interface{ Memberlist() *memberlist.Memberlist }
 	for _, tt := range []struct {
-		wrap                        func(*app) member
-		atStop, atKill, afterItsEnd string // the cleanup calls what Kill calls
+		wrap              func(*app) member
+		atStop, otherwise string
 	}{
-		{func(a *app) member { return shutdownOverServer{a, new(http.Server)} }, "[Shutdown]", "[Shutdown]", "[]"},
-		{func(a *app) member { return closeOverServer{a, new(http.Server)} }, "[Close]", "[Close]", "[]"},
-		{func(a *app) member { return abruptClose{a} }, "[Shutdown]", "[Close]", "[Close]"},
-		{func(a *app) member { return &abruptClose{a} }, "[Shutdown]", "[Close]", "[Close]"},
-		{func(a *app) member { return leavingClose{a} }, "[Shutdown Close]", "[Close]", "[Close]"},
-		{func(a *app) member { return closeOverShutdown{abruptClose{a}} }, "[outer Close]", "[outer Close]", "[outer Close]"},
-		{func(a *app) member { return shutdownOverClose{leavingClose{a}} }, "[Close]", "[Close]", "[Close]"},
-		{func(a *app) member { return withoutClose{abruptClose{a}} }, "[Shutdown]", "[Shutdown]", "[Shutdown]"},
-		{func(a *app) member { return closeOverBase{base{a}} }, "[Shutdown]", "[Shutdown]", "[Shutdown]"},
+		{func(a *app) member { return shutdownOverServer{a, new(http.Server)} }, "[Shutdown]", "[]"},
+		{func(a *app) member { return closeOverServer{a, new(http.Server)} }, "[Close]", "[]"},
+		{func(a *app) member { return abruptClose{a} }, "[Shutdown]", "[Close]"},
+		{func(a *app) member { return &abruptClose{a} }, "[Shutdown]", "[Close]"},
+		{func(a *app) member { return leavingClose{a} }, "[Shutdown Close]", "[Close]"},
+		{func(a *app) member { return closeOverShutdown{abruptClose{a}} }, "[outer Close]", "[outer Close]"},
+		{func(a *app) member { return shutdownOverClose{leavingClose{a}} }, "[Close]", "[Close]"},
+		{func(a *app) member { return withoutClose{abruptClose{a}} }, "[Shutdown]", "[Shutdown]"},
+		{func(a *app) member { return closeOverBase{base{a}} }, "[Shutdown]", "[Shutdown]"},
 	} {
 		t.Run(fmt.Sprintf("%T", tt.wrap(nil)), func(t *testing.T) {
 			apps := map[string]*app{"n1": {}, "n2": {}, "n3": {}, "n4": {}}
@@ -101,7 +101,7 @@ func TestStopPrefersTheGracefulCloser(t *testing.T) {
 				apps["n4"].list.Shutdown() // as if the test had called the graceful method
 				c.Stop("n4")
 			})
-			for name, want := range map[string]string{"n1": tt.atKill, "n2": tt.atStop, "n3": tt.atKill, "n4": tt.afterItsEnd} {
+			for name, want := range map[string]string{"n1": tt.otherwise, "n2": tt.atStop, "n3": tt.otherwise, "n4": tt.otherwise} {
 				if got := fmt.Sprint(apps[name].calls); got != want {
 					t.Errorf("%s: calls of %s, want %s", name, got, want)
 				}

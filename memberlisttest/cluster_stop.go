@@ -49,7 +49,6 @@ func (c *Cluster[M]) Kill(name string) {
 // exitThenClose ends the member before its service. In a bubble, it does not wait for the service.
 func (c *Cluster[M]) exitThenClose(p *process[M]) {
 	c.t.Helper()
-	p.wasRunning = p.transport.isOpen()
 	c.exit(p)
 	c.beginClose(p, 0)
 	if c.end.bubble == "" {
@@ -71,7 +70,7 @@ func (c *Cluster[M]) Stop(name string) {
 	if c.serviceJoins && p.closed == nil && len(closersOf(p.member)) == 0 {
 		c.t.Logf("memberlisttest: %s stops without leaving, because %T has no method Close or Shutdown", name, p.member)
 	}
-	if p.closed == nil {
+	if p.transport.isOpen() {
 		p.stopped = true
 	}
 	c.shutDown(p)
@@ -90,7 +89,6 @@ func (c *Cluster[M]) shutDown(p *process[M]) {
 	if p.closed != nil {
 		return
 	}
-	p.wasRunning = p.transport.isOpen()
 	c.beginClose(p, stopTimeout)
 	c.awaitClose(p)
 	c.exit(p)
