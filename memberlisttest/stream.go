@@ -165,7 +165,8 @@ func (c *conn) Write(b []byte) (int, error) {
 		case written == len(b):
 			return written, nil
 		}
-		if c.out.lost >= hostWindow { // an endless writer must let time pass until the close arrives
+		ofHost := c.out.window == hostWindow
+		if ofHost && c.out.lost >= hostWindow { // an endless writer must let time pass until the close arrives
 			n.await(&c.in.changed, earliest(c.writeDeadline, c.in.next()))
 			continue
 		}
