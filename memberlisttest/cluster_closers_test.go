@@ -81,6 +81,7 @@ func TestStopPrefersTheGracefulCloser(t *testing.T) {
 		{func(a *app) member { return leavingClose{a} }, "[Shutdown Close]", "[Close]"},
 		{func(a *app) member { return closeOverShutdown{abruptClose{a}} }, "[outer Close]", "[outer Close]"},
 		{func(a *app) member { return shutdownOverClose{leavingClose{a}} }, "[Close]", "[Close]"},
+		{func(a *app) member { return withoutShutdown{leavingClose{a}} }, "[Close]", "[Close]"},
 		{func(a *app) member { return withoutClose{abruptClose{a}} }, "[Shutdown]", "[Shutdown]"},
 		{func(a *app) member { return closeOverBase{base{a}} }, "[Shutdown]", "[Shutdown]"},
 	} {

@@ -7,6 +7,13 @@ import (
 )
 
 // docs/testing.md shows this file.
+type closer interface {
+	Memberlist() *memberlist.Memberlist
+	Close() error
+}
+
+type withoutShutdown struct{ closer }
+
 type graceful interface {
 	Memberlist() *memberlist.Memberlist
 	Shutdown(context.Context) error
