@@ -15,6 +15,8 @@
 //     lost one had not come 10 s after the operation.
 //   - The time within which 90 % of the delivered messages of each kind came.
 //   - The bytes of all members, and the bytes and incoming connections of the busiest one.
+//   - The median time of Join, Leave and Serf's RemoveFailedNode, including the cluster's start.
+//   - The memory that the whole run has allocated, and its live heap and goroutines at the end.
 //
 // This command prints the figures of one run:
 //

@@ -57,7 +57,7 @@ func (m *member) startBus(conf *memberlist.Config) (err error) {
 		return err
 	}
 	m.list = m.bus.Memberlist()
-	go seeds.Follow(m.c.ctx, m.list, seedAddresses)
+	go m.follow(m.list.JoinContext)
 	return nil
 }
 
@@ -76,7 +76,7 @@ func (m *member) startSerf(listConf *memberlist.Config) (err error) {
 	join := func(ctx context.Context, addresses []string) (int, error) {
 		return m.serf.JoinContext(ctx, addresses, false)
 	}
-	go seeds.Follow(m.c.ctx, m.list, seedAddresses, seeds.JoinWith(join))
+	go m.follow(join)
 	go func() {
 		for {
 			select {
@@ -88,6 +88,14 @@ func (m *member) startSerf(listConf *memberlist.Config) (err error) {
 		}
 	}()
 	return nil
+}
+
+func (m *member) follow(join func(context.Context, []string) (int, error)) {
+	timed := func(ctx context.Context, addresses []string) (int, error) {
+		defer m.c.tally.took(joins, time.Now())
+		return join(ctx, addresses)
+	}
+	seeds.Follow(m.c.ctx, m.list, seedAddresses, seeds.JoinWith(timed))
 }
 
 func (m *member) handle(event serf.Event) {
@@ -181,12 +189,22 @@ func (m *member) changeMeta() {
 func (m *member) hasEnded() bool { return m.ended.Load() != nil }
 
 func (m *member) leave() {
+	defer m.c.tally.took(leaves, time.Now())
 	m.ended.Store(new(time.Now()))
 	if m.serf != nil {
 		m.c.tally.called(m.serf.Leave())
 		return
 	}
 	m.c.tally.called(m.list.Leave(5 * time.Second))
+}
+
+// remove tells the cluster that a failed member will not return. Only serf has such a call.
+func (m *member) remove(failed *member) {
+	if m.serf == nil {
+		return
+	}
+	defer m.c.tally.took(removals, time.Now())
+	m.c.tally.called(m.serf.RemoveFailedNode(failed.name))
 }
 
 func (m *member) kill() {
