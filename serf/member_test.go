@@ -286,3 +286,20 @@ func TestRunningMemberIsNeverSentAsLeft(t *testing.T) {
 		c.equal("while it is hidden", left(), "[]")
 	})
 }
+
+// The calls wait for all transmissions of the node's message. At one in each round, they would time out.
+func TestRemoveFailedNodeAndLeaveEndInTimeOnAWAN(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(12, func(conf *Config) {
+			conf.MemberlistConfig.GossipInterval = 500 * time.Millisecond
+			conf.MemberlistConfig.GossipNodes = 4
+			conf.MemberlistConfig.ProbeInterval = 5 * time.Second
+			conf.MemberlistConfig.RetransmitMult = 12
+		})
+		nodes[11].Shutdown()
+		pass(2 * time.Minute)
+		c.must(nodes[0].RemoveFailedNode("n11"))
+		pass(time.Minute)
+		c.must(nodes[1].LeaveContext(c.Context()))
+	})
+}
