@@ -86,7 +86,7 @@ nfpms:
 changelog:
   disable: true
 
+# The release goes to the repository of the remote origin.
 release:
-  github: {owner: swimguard, name: memberlist}
   prerelease: auto
   footer: "[What has changed](https://github.com/swimguard/memberlist/blob/{{ .Tag }}/CHANGELOG.md)"

@@ -65,7 +65,7 @@ func TestProgramsOfTheOriginalCompile(t *testing.T) {
 			t.Fatal(err)
 		}
 		moved := toOriginal.Replace(string(source))
-		if strings.Contains(moved, `"github.com/swimguard/`) {
+		if strings.Contains(moved, `"github.com/swimguard/memberlist`) {
 			t.Fatalf("%s still imports a package by its real path", program)
 		}
 		if err := os.Mkdir(filepath.Join(dir, program), 0o755); err != nil {

@@ -53,10 +53,11 @@ func Goroutines() (stacks string) {
 }
 
 func memberlistStacks(buf []byte) string {
+	const module = "github.com/swimguard/memberlist"
 	buf = buf[:runtime.Stack(buf, true)]
 	var found []string
 	for i, g := range strings.Split(string(buf), "\n\n") {
-		ours := strings.Contains(g, "swimguard/memberlist.") || strings.Contains(g, "swimguard/memberlist/internal/shell/")
+		ours := strings.Contains(g, module+".") || strings.Contains(g, module+"/internal/shell/")
 		if i > 0 && ours && !strings.Contains(g, "testing.tRunner(") {
 			found = append(found, g)
 		}

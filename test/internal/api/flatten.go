@@ -24,7 +24,7 @@ const exported = "Exported·"
 const flatPath = "flat"
 
 // ownPath matches the packages whose types are copied. All others are foreign.
-var ownPath = regexp.MustCompile(`^github\.com/(swimguard/memberlist|hashicorp/(memberlist|serf))(/|$)`)
+var ownPath = regexp.MustCompile(`^(\Qgithub.com/swimguard/memberlist\E|github\.com/hashicorp/(memberlist|serf))(/|$)`)
 
 func (f flattener) name(o types.Object) string {
 	if name, public := f.names[o.Pkg().Path()]; public && o.Exported() {
