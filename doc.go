@@ -71,9 +71,9 @@
 //   - Test on a network in memory: [github.com/swimguard/memberlist/memberlisttest]
 //   - Run a standalone agent: [github.com/swimguard/memberlist/cmd/memberlist]
 //
-// To watch a cluster on your own machine:
+// To watch a cluster on your own machine, run this in a clone:
 //
-//	go run github.com/swimguard/memberlist/cmd/memberlist@latest demo
+//	go run ./cmd/memberlist demo
 //
 // # Callbacks
 //
