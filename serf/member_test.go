@@ -300,6 +300,10 @@ func TestRemoveFailedNodeAndLeaveEndInTimeOnAWAN(t *testing.T) {
 		pass(2 * time.Minute)
 		c.must(nodes[0].RemoveFailedNode("n11"))
 		pass(time.Minute)
-		c.must(nodes[1].LeaveContext(c.Context()))
+		began := time.Now()
+		c.must(nodes[1].Leave())
+		if took := time.Since(began) - nodes[1].conf.LeavePropagateDelay; took >= nodes[1].conf.BroadcastTimeout {
+			t.Errorf("Leave has waited %v for its messages", took)
+		}
 	})
 }

@@ -76,6 +76,7 @@ func (c *cluster) begin() {
 // record begins the measurement and the regular messages.
 func (c *cluster) record() {
 	c.tally.before = c.loads()
+	c.tally.forgetCalls()
 	const step = 250 * time.Millisecond
 	go c.every(step, func() {
 		if !c.listsAreRight() {
