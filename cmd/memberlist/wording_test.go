@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/serfcli"
 	"github.com/swimguard/memberlist/status"
 )
 
@@ -12,7 +13,12 @@ import (
 func printedBy(command string, members ...status.Member) string {
 	var out strings.Builder
 	answers := fixedAnswers{"/v1/members": members}
-	run(strings.Fields(command), streams{out: &out, err: &out, transport: answers})
+	std := streams{out: &out, err: &out, transport: answers}
+	if words := strings.Fields(command); words[0] == "serf" {
+		serfcli.Run(words[1:], &out, &out, func(args []string) int { return serfAgent(args, std) })
+	} else {
+		run(words, std)
+	}
 	return out.String()
 }
 
@@ -45,6 +51,24 @@ func TestUsageErrorsNameTheRightFlag(t *testing.T) {
 	if got := printedBy("agent -print-config"); !strings.Contains(got, "use MEMBERLIST_JOIN") {
 		t.Errorf("MEMBERLIST_SEEDS: got %q", got)
 	}
+}
+
+func TestTypingMistakesShowNoKey(t *testing.T) {
+	const key = "kZ3+Xq9LmT0vB7wYc/2HdR8sNf5JgA1uEo6PiV4yCbQ="
+	check := func(command string) {
+		t.Helper()
+		got := printedBy(strings.NewReplacer("KEY", key, "UNPADDED", key[:32]).Replace(command))
+		if got == "" || strings.Contains(got, key[4:16]) {
+			t.Errorf("%s: got %q", command, got)
+		}
+	}
+	check("-key=KEY agent")
+	check("agent -key:UNPADDED")
+	check("agent -print-config -key-file KEY,KEY")
+	check("serf -encrypt=KEY agent")
+	check("serf agent -config-file encrypt_key:KEY")
+	t.Setenv("MEMBERLIST_CONFIG", `{"key": "`+key+`"}`)
+	check("agent -print-config")
 }
 
 func TestInfoNamesSuspects(t *testing.T) {
