@@ -98,6 +98,7 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	m.connect(p, (*swim.Node)(self), log, metrics)
 	if t, ok := transport.(attachable); ok && t.Attach(m.name, log, metrics) {
 		m.channel.MutualTLS = true
+		m.report.Connections.UseTLS()
 	} else {
 		m.warnIfPublic(self)
 	}

@@ -8,8 +8,10 @@
 //	conf := memberlist.DefaultLANConfig()
 //	conf.UDPBufferSize = quictransport.PacketSize
 //	conf.Transport, err = quictransport.New(quictransport.Config{
-//		Conn: socket,
-//		TLS:  &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: authority},
+//		Conn:     socket,
+//		CertFile: "web-1.crt",
+//		KeyFile:  "web-1.key",
+//		CAFile:   "ca.crt",
 //	})
 //
 // The package is a module of its own, so that other programs do not depend on quic-go. Use it with
@@ -41,6 +43,11 @@ var (
 type Config struct {
 	// Conn is the UDP socket, for sending too. Shutdown closes it.
 	Conn net.PacketConn
+
+	// CertFile, KeyFile and CAFile name PEM files with the certificate of this node, its key, and
+	// the authorities of the cluster. Handshakes use changed files within 10 s. TLS may then be nil.
+	// The rules are those of [github.com/swimguard/memberlist/tlstransport.Config].
+	CertFile, KeyFile, CAFile string
 
 	// TLS has the certificate of this node, and the authority of the cluster in RootCAs. Both ends
 	// always verify each other. The rules are those of

@@ -14,7 +14,7 @@ import (
 )
 
 func Example() {
-	// A program reads its certificates with tls.LoadX509KeyPair and x509.CertPool.AppendCertsFromPEM.
+	// A program whose certificates are in files sets CertFile, KeyFile and CAFile in place of TLS.
 	authority := hubtest.NewAuthority()
 	var seeds []string
 	for _, name := range []string{"a", "b"} {

@@ -157,3 +157,11 @@ func TestMembersJoinOverTheSmallestMTU(t *testing.T) {
 		}
 	})
 }
+
+func TestClusterSurvivesANewAuthority(t *testing.T) {
+	hubtest.Run(t, nil, func(c *hubtest.Cluster) {
+		hubtest.ReplaceAuthority(c, func(s *hubtest.Socket, f hub.Files) memberlist.NodeAwareTransport {
+			return hubtest.Must(New(Config{Conn: s, CertFile: f.Cert, KeyFile: f.Key, CAFile: f.CA, Verify: hub.VerifyName}))
+		})
+	})
+}

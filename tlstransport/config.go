@@ -7,7 +7,9 @@
 //	conf := memberlist.DefaultLANConfig()
 //	conf.Transport, err = tlstransport.New(tlstransport.Config{
 //		Listener: listener,
-//		TLS:      &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: authority},
+//		CertFile: "web-1.crt",
+//		KeyFile:  "web-1.key",
+//		CAFile:   "ca.crt",
 //	})
 //
 // The transport can share a port with HTTPS ([Transport.ConfigureServer]), and a running cluster
@@ -45,13 +47,26 @@ var (
 	ErrHandshake = hub.ErrHandshake
 )
 
-// Config says where a Transport listens and which nodes it admits. Set either TLS or Plain.
+// Config says where a Transport listens and which nodes it admits. Set the three files or TLS,
+// or else Plain.
 type Config struct {
 	// Listener accepts TCP connections. Shutdown closes it. If it is nil, connections come from Old
 	// or through Serve.
 	Listener net.Listener
 
-	// TLS has the certificate of this node and the authority of the cluster. New copies it.
+	// CertFile, KeyFile and CAFile name PEM files: the certificate of this node followed by any
+	// intermediates, its unencrypted key, and the authorities of the cluster. Set all or none. The
+	// first two may be the same file. New fails if one is missing or invalid.
+	//
+	// Handshakes use changed files within 10 s, so a renewal or a new authority needs no restart.
+	// A file that breaks is logged, and its last valid content stays in force.
+	//
+	// With the files, TLS may be nil, and must have no certificates or authorities. Its ServerName
+	// and its callbacks for verification still apply, and so does Verify.
+	CertFile, KeyFile, CAFile string
+
+	// TLS has the certificate of this node and the authority of the cluster, unless the files do.
+	// New copies it, so RootCAs and ClientCAs are fixed until a restart.
 	//
 	// The certificate is in Certificates, or comes from GetCertificate and GetClientCertificate,
 	// which can renew it. Only both together do that; they come before Certificates. The certificate

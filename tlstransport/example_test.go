@@ -14,8 +14,8 @@ import (
 	"github.com/swimguard/memberlist/tlstransport"
 )
 
-// authority makes the certificates of the examples. A program reads its own with
-// tls.LoadX509KeyPair and x509.CertPool.AppendCertsFromPEM.
+// authority makes the certificates of the examples. A program whose certificates are in files
+// sets CertFile, KeyFile and CAFile in place of TLS.
 var authority = hubtest.NewAuthority()
 
 func check(err error) {

@@ -9,7 +9,7 @@ import (
 )
 
 // ConfigureServer lets an HTTPS server pass the connections of members to t. Members get the
-// certificate of Config.TLS and must show theirs. Nothing changes for other clients.
+// certificate of the Config and must show theirs. Nothing changes for other clients.
 // ConfigureServer fails with Config.Plain.
 //
 // Call it when the server is configured, and start the server with ServeTLS or ListenAndServeTLS.

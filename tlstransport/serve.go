@@ -65,7 +65,7 @@ func (t *Transport) oldLoop() {
 
 // Serve takes a connection that the program has accepted, and returns when it is closed. If it is a
 // *tls.Conn, its server must offer Protocol and ask for the client's certificate. Serve verifies
-// that certificate by Config.TLS, whatever the server has checked.
+// that certificate by the Config, whatever the server has checked.
 func (t *Transport) Serve(conn net.Conn) { <-t.start(conn).open.Done() }
 
 // start serves a connection on a goroutine of its own.

@@ -36,15 +36,17 @@ func New(conf Config) (*Transport, error) {
 	t := &Transport{conf: conf, oldDown: make(chan struct{})}
 	var trust *hub.Trust
 	var err error
+	files := hub.Files{Cert: conf.CertFile, Key: conf.KeyFile, CA: conf.CAFile}
+	hasTLS := conf.TLS != nil || files != hub.Files{}
 	switch {
-	case conf.Plain == (conf.TLS != nil):
-		err = errors.New("set either Config.TLS or Config.Plain")
+	case conf.Plain == hasTLS:
+		err = errors.New("set either Config.TLS or Config.Plain; CertFile, KeyFile and CAFile count as TLS")
 	case conf.Plain && conf.Verify != nil:
 		err = errors.New("Config.Verify needs Config.TLS")
 	case conf.SendOld != nil && conf.Old == nil:
 		err = errors.New("Config.SendOld needs Config.Old")
 	case !conf.Plain:
-		trust, err = hub.NewTrust(conf.TLS, conf.Verify)
+		trust, err = hub.NewTrustWithFiles(files, conf.TLS, conf.Verify)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("tlstransport: %w", err)

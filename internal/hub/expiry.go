@@ -2,7 +2,6 @@ package hub
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"slices"
@@ -17,7 +16,9 @@ import (
 type ownChain struct {
 	mu       sync.Mutex
 	chain    []*x509.Certificate
-	problems *problem.List // nil before reportTo
+	shown    []byte         // the certificates from which chain was made
+	roots    *x509.CertPool // and the authorities
+	problems *problem.List  // nil before reportTo
 }
 
 // reportTo tells the node when its certificates expire. One that a callback supplies is known after the first handshake.
@@ -25,7 +26,9 @@ func (t *Trust) reportTo(problems *problem.List) {
 	t.own.mu.Lock()
 	t.own.problems = problems
 	t.own.mu.Unlock()
-	if !t.renews() {
+	if t.files != nil {
+		t.noteOwn(t.files.cert.Load())
+	} else if !t.renews() {
 		t.noteOwn(&t.conf.Certificates[0])
 	}
 }
@@ -46,12 +49,14 @@ func (t *Trust) noteOwn(cert *tls.Certificate) {
 	if cert == nil || len(cert.Certificate) == 0 || own.problems == nil {
 		return
 	}
-	if len(own.chain) == 0 || !bytes.Equal(own.chain[0].Raw, cert.Certificate[0]) {
-		own.chain = t.chainOf(cert, now)
+	shown, roots := slices.Concat(cert.Certificate...), t.roots(x509.ExtKeyUsageServerAuth)
+	if !bytes.Equal(shown, own.shown) || !roots.Equal(own.roots) {
+		own.shown, own.roots = shown, roots
+		own.chain = chainOf(shown, roots, now)
 	}
 	note := func(what string, c *x509.Certificate) {
 		e := problem.Expiry{What: what, Until: c.NotAfter, Notice: logs.CertificateWarning}
-		// Programs renew with a third or half of the lifetime left. Only the next handshake shows whether they have.
+		// Programs renew with a third or half of the lifetime left. Only the next handshake or reload shows whether they have.
 		if t.renews() && c.NotAfter.Sub(now) > min(e.Notice, c.NotAfter.Sub(c.NotBefore)/6) {
 			e.Notice = 0
 		}
@@ -66,9 +71,8 @@ func (t *Trust) noteOwn(cert *tls.Certificate) {
 }
 
 // chainOf returns the verified chain that lasts longest, or the certificates as they are shown.
-func (t *Trust) chainOf(cert *tls.Certificate, now time.Time) []*x509.Certificate {
-	shown, _ := x509.ParseCertificates(slices.Concat(cert.Certificate...))
-	roots := cmp.Or(t.conf.RootCAs, t.conf.ClientCAs)
+func chainOf(der []byte, roots *x509.CertPool, now time.Time) []*x509.Certificate {
+	shown, _ := x509.ParseCertificates(der)
 	if len(shown) == 0 || roots == nil {
 		return shown
 	}

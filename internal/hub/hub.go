@@ -96,6 +96,9 @@ func New(trust *Trust, dial Dialer) *Hub {
 	}
 	h.Running, h.stop = context.WithCancel(context.Background())
 	h.Attach("", logs.New(nil, nil, nil), meter.New(nil))
+	if trust != nil && trust.files != nil {
+		h.Go(h.reloadLoop)
+	}
 	return h
 }
 

@@ -24,12 +24,13 @@ type Trust struct {
 	conf   *tls.Config
 	verify func(node string, peer tls.ConnectionState) error // may be nil
 	own    ownChain
+	files  *loadedFiles // nil if conf has the certificate and the authorities
 }
 
 // NewTrust refuses a conf that would admit non-members, or that works in one role only.
 func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) (*Trust, error) {
 	if conf == nil {
-		return nil, errors.New("Config.TLS is nil")
+		return nil, errors.New("Config.TLS is nil: set it, or CertFile, KeyFile and CAFile")
 	}
 	verifiesItself := conf.InsecureSkipVerify && (conf.VerifyPeerCertificate != nil || conf.VerifyConnection != nil)
 	switch {
@@ -134,15 +135,23 @@ func (t *Trust) check(node string, peer tls.ConnectionState, role x509.ExtKeyUsa
 	return min(maxAge, leaf.NotAfter.Sub(now)), nil
 }
 
+// roots returns the authorities for certificates in a role, or nil if the callbacks decide alone.
+func (t *Trust) roots(role x509.ExtKeyUsage) *x509.CertPool {
+	switch {
+	case t.files != nil:
+		return t.files.roots.Load()
+	case role == x509.ExtKeyUsageClientAuth:
+		return cmp.Or(t.conf.ClientCAs, t.conf.RootCAs)
+	}
+	return cmp.Or(t.conf.RootCAs, t.conf.ClientCAs)
+}
+
 // checkChain sets peer.VerifiedChains, and asks the callbacks of the program's tls.Config.
 func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (err error) {
 	c := t.conf
 	opts := x509.VerifyOptions{
-		Roots:   cmp.Or(c.RootCAs, c.ClientCAs),
+		Roots:   t.roots(role),
 		DNSName: c.ServerName, CurrentTime: c.Time(), KeyUsages: []x509.ExtKeyUsage{role},
-	}
-	if role == x509.ExtKeyUsageClientAuth {
-		opts.Roots = cmp.Or(c.ClientCAs, c.RootCAs)
 	}
 	var raw [][]byte
 	for _, cert := range peer.PeerCertificates {

@@ -306,7 +306,11 @@ var (
 	TLSCertificateEnds = lasting(warn, "TLS certificate expires",
 		"The TLS certificate of this node ends at {until}; after that, no member talks to it. Get a new one and restart",
 		"The certificate in `tls.Config.Certificates` expires within seven days and a third of its lifetime, or has expired. Members refuse an expired one.",
-		"Restart the node with a new certificate, or renew it through `GetCertificate` and `GetClientCertificate`.").every(certificateRepeat)
+		"Restart the node with a new certificate, or use `CertFile`, which needs no restart.").every(certificateRepeat)
+	TLSReloadFailed = lasting(warn, "TLS files not reloaded",
+		"Keeping the last valid TLS {part}: {err}",
+		"`CertFile`, `KeyFile` or `CAFile` is missing, broken or half-written.",
+		"If the line repeats, repair the file before the certificate expires or the node restarts.").raises(problem.Keys, 15*time.Second)
 	OldTransport = lasting(warn, "old transport is still open",
 		"Nodes without a certificate can still join, through the old transport",
 		"`Old` is set in the configuration of `tlstransport`.",

@@ -39,8 +39,8 @@ var (
 		"The node hears no member, or all others have failed. A node does not report this if its current list of seeds, or a host name given to `Join`, leads only to itself.",
 		"Check the network and the keys of this node, and that the other members run.")
 	Certificate = define("certificate-expiry",
-		"An identity or TLS certificate of this node, or its TLS authority, expires within a week. If a callback supplies the certificate, this shows only in the last sixth of its lifetime.",
-		"Install a new certificate, and restart the node unless a callback supplies it. If the date is unexpected, check this host's clock.")
+		"An identity or TLS certificate of this node, or its TLS authority, expires within a week. With `CertFile` or a callback, this shows only in the last sixth of its lifetime.",
+		"Install a new certificate, and restart the node unless CertFile or a callback supplies it. If the date is unexpected, check this host's clock.")
 	NotListed = define("not-listed",
 		"The members answer the node's pings, but refuse it as a member, or hide it because it [flaps](#a-member-is-flapping).",
 		"Read the log of another member. After repeated failures, wait. Otherwise check this node's certificate and clock, and the members' CIDRsAllowed and AliveDelegate.")
@@ -53,7 +53,7 @@ var (
 	TCPBlocked = define("tcp-blocked",
 		"Joins, member-list syncs and reliable messages fail. A node learns of a blocked inbound port from the next member that tries to connect, "+
 			"which takes one push/pull interval on average. Members of `hashicorp/memberlist` do not tell it.",
-		"Open the port for TCP, in both directions.")
+		"Open the port for TCP, in both directions. With TLS, first check this node's certificate and authorities: the log says why handshakes fail.")
 	SyncFailed = define("sync-failed",
 		"Push/pulls with different members fail in a row, so the member list and the shared state can go stale. It shows after about two minutes.",
 		"Fix the cause that the error names. For timeouts, check firewalls, the MTU and TCPTimeout.")
@@ -76,8 +76,8 @@ var (
 		"A crash of this node would be [detected slowly](#a-crash-is-detected-slowly), because of the network.",
 		"Let members open direct TCP connections to each other, without a proxy or a rule against an MSS of 600. Or accept this, and set Wires to -1.")
 	Keys = define("key-error",
-		"The node cannot reload its encryption keys, or cannot sign with its identity key.",
-		"Repair the source of the key before a rotation or a restart.")
+		"The node cannot reload its encryption keys or TLS files, or cannot sign with its identity key.",
+		"Repair the file or the source of the key before a rotation or a restart.")
 	MemberRefused = define("member-refused",
 		"This node refuses another one because of its identity or its version of the encryption.",
 		"Read this node's log for the reason. Check both clocks and that member's certificate. If its encryption is older, use SealPreferred until all members have it.")

@@ -25,7 +25,7 @@ const (
 
 // ReadFile returns the text of a file or a pipe, as [Decode] does. Its errors name path, unless that [LooksLikeKey].
 func ReadFile(path string) (string, error) {
-	data, err := readBytes(path)
+	data, err := ReadBytes(path)
 	if err != nil {
 		return "", err
 	}
@@ -39,7 +39,7 @@ func ReadFile(path string) (string, error) {
 // ReadSecret returns the [Secret] in a file. Bytes that are no text are the secret as a whole, without the white space around them.
 // A file without a secret gives "" and no error.
 func ReadSecret(path string) (string, error) {
-	data, err := readBytes(path)
+	data, err := ReadBytes(path)
 	if err != nil {
 		return "", err
 	}
@@ -56,7 +56,8 @@ func ReadSecret(path string) (string, error) {
 	return Secret(strings.TrimSuffix(text, endOfFile)), nil
 }
 
-func readBytes(path string) ([]byte, error) {
+// ReadBytes is [ReadFile] without [Decode].
+func ReadBytes(path string) ([]byte, error) {
 	f, err := open(path)
 	if err != nil && LooksLikeKey(path) {
 		return nil, fmt.Errorf("the path looks like a key, and is not shown: %w", errors.Unwrap(err))

@@ -17,6 +17,7 @@ type Connections struct {
 	reached                 time.Time
 	inbound, outbound, sync finding
 	failedSync              string // the partner of the last push/pull, if that has failed
+	overTLS                 bool
 }
 
 type finding struct {
@@ -37,6 +38,14 @@ func (c *Connections) set(f *finding, text string) {
 	*f = finding{text, time.Now()}
 }
 
+// UseTLS says that all traffic needs certificates. After a bad renewal new connections fail, while
+// the open ones still carry packets.
+func (c *Connections) UseTLS() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.overTLS = true
+}
+
 // Reached says that a request has arrived over a stream.
 func (c *Connections) Reached() {
 	c.mu.Lock()
@@ -52,7 +61,7 @@ func (c *Connections) ReachedWithin(d time.Duration) bool {
 }
 
 func (c *Connections) notReachedBy(member string) {
-	c.set(&c.inbound, human.Name(member)+" cannot open a TCP connection to it, although UDP works")
+	c.set(&c.inbound, human.Name(member)+" cannot open a TCP connection to it")
 }
 
 // Opened says that this node has opened a stream.
@@ -60,7 +69,7 @@ func (c *Connections) Opened() { c.set(&c.outbound, "") }
 
 // CannotOpen says that streams to this member and to others have failed.
 func (c *Connections) CannotOpen(member string) {
-	c.set(&c.outbound, "it cannot open TCP connections to "+human.Name(member)+" or any other member, although UDP works")
+	c.set(&c.outbound, "it cannot open TCP connections to "+human.Name(member)+" or any other member")
 }
 
 // Synced takes the result of a push/pull. Failures with one member may be its fault, unless it is the only other one.
@@ -88,5 +97,13 @@ func (c *Connections) Forget() {
 func (c *Connections) Findings() (blocked, syncs string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return cmp.Or(c.outbound.current(), c.inbound.current()), c.sync.current()
+	blocked = cmp.Or(c.outbound.current(), c.inbound.current())
+	switch {
+	case blocked == "":
+	case c.overTLS:
+		blocked += ", although older connections work; its TLS certificate or authorities may be wrong"
+	default:
+		blocked += ", although UDP works"
+	}
+	return blocked, c.sync.current()
 }

@@ -31,6 +31,15 @@ func NewAuthority() *Authority {
 	return a
 }
 
+// Reissued returns the authority with the same key and name, and another end.
+func (a *Authority) Reissued(lasts time.Duration) *Authority {
+	cert := *a.own.Leaf
+	cert.NotAfter = time.Now().Add(lasts)
+	der := Must(x509.CreateCertificate(rand.Reader, &cert, &cert, cert.PublicKey, a.own.PrivateKey))
+	own := tls.Certificate{Certificate: [][]byte{der}, PrivateKey: a.own.PrivateKey, Leaf: Must(x509.ParseCertificate(der))}
+	return &Authority{Pool: a.Pool, own: own}
+}
+
 // Issue returns a certificate for a DNS name. Without usages it is good for all.
 func (a *Authority) Issue(name string, lasts time.Duration, usages ...x509.ExtKeyUsage) tls.Certificate {
 	return a.sign(&x509.Certificate{DNSNames: []string{name}, ExtKeyUsage: usages}, lasts)
