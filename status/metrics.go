@@ -85,10 +85,7 @@ func (s *Server) metrics() *exposition {
 	var out exposition
 	out.family("memberlist_build_info", "gauge", "Always 1. The labels have the versions of memberlist and of Go.")
 	out.line("", label("version", version.String())+label("goversion", runtime.Version()), 1)
-	states := map[string]float64{}
-	for _, m := range s.Members() {
-		states[m.State]++
-	}
+	states := s.countStates()
 	out.family("memberlist_members", "gauge", "Members as this node sees them. Failed and left ones count for 24 hours.")
 	for _, state := range slices.Sorted(maps.Values(stateWords)) {
 		out.line("", label("state", state), states[state])

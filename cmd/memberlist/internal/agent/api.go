@@ -105,20 +105,20 @@ type ForgetRequest struct {
 }
 
 func (a *Agent) serveForget(ctx context.Context, r ForgetRequest) (_ any, err error) {
-	name, members := human.Name(r.Member), a.server.Members()
-	switch i := slices.IndexFunc(members, func(m status.Member) bool { return m.Name == r.Member }); {
+	name := human.Name(r.Member)
+	switch member, known := a.server.Member(r.Member); {
 	case r.Member == "" || r.Member == a.o.Config.Name:
 		return nil, badRequest(errors.New("name another member; to stop this one, use leave"))
 	case r.Force:
-	case i < 0:
+	case !known:
 		if err := a.checkLost(ctx, r.Member); err != nil {
 			return nil, err
 		}
 	default:
-		if members[i].State == "suspect" {
+		if member.State == "suspect" {
 			return nil, httpapi.Errorf(StatusRefused, "%s is suspect; stop it first, or use -force. If it has just stopped, try again in a few seconds", name)
 		}
-		if sign := a.signOfLife(ctx, members[i]); sign != "" {
+		if sign := a.signOfLife(ctx, member); sign != "" {
 			return nil, httpapi.Errorf(StatusRefused, "%s %s; stop it first, or use -force", name, sign)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // does not look at other members, because such a check restarts the whole cluster at once.
 func (a *Agent) checkAlive() {
 	a.list.Explain(a.o.Config.Name)
-	a.server.Members()
+	a.server.Member(a.o.Config.Name)
 }
 
 func (a *Agent) serveHealthz(*http.Request) (any, error) {
