@@ -1,4 +1,4 @@
-// Package sharding measures what the users of a sharded service feel, and package ring beside the sharders of grafana/ckit.
+// Package sharding measures what the users of a sharded service feel, and the lookup of owners beside grafana/ckit and groupcache.
 //
 // The service is examples/cache. Its counterpart on hashicorp/memberlist, in testdata/original, has the same HTTP code and
 // hash function. It looks at Members for each request and skips suspects, although the original reports none.

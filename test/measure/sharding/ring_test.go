@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -144,11 +143,7 @@ func TestSharderTable(t *testing.T) {
 			lookup, change := median(func(i int) { owner(keys[i%len(keys)]) }), median(func(int) { build() })
 			balance := "too slow to count"
 			if time.Duration(n*keysPerMember)*lookup < *balanceTime {
-				counts := map[string]int{}
-				for i := range n * keysPerMember {
-					counts[owner(fmt.Sprint("user/", i))]++
-				}
-				balance = fmt.Sprintf("%.2f", float64(slices.Max(slices.Collect(maps.Values(counts))))/keysPerMember)
+				balance = fmt.Sprintf("%.2f", fullest(owner, n, keysPerMember))
 			}
 			fmt.Printf("| %d, %s | %.2f µs | %.3f ms | %.1f KB | %s |\n", n, s.name, lookup.Seconds()*1e6, change.Seconds()*1e3, size/1000, balance)
 		}
