@@ -38,7 +38,8 @@ import (
 // Ready never waits for the network or for callbacks. After an error, keep requests away from the
 // node, but let it run: do not use Ready for a liveness probe.
 //
-// A service that routes requests with module view must also wait until Group.Owns grants it keys.
+// A service that routes requests with module view has its own probe:
+// [github.com/swimguard/memberlist/view.Group.Ready].
 func Ready(list *memberlist.Memberlist) error {
 	s := list.Status()
 	joined, leaving := layer.Of(list).Joiner.Readiness()

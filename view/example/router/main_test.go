@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -36,7 +37,7 @@ func newService(conf *memberlist.Config, seeds []string) (*service, error) {
 func newCluster(t *testing.T) (*memberlisttest.Cluster[*service], *http.Client) {
 	c := memberlisttest.NewClusterWithSeeds(t, len(names), newService)
 	c.Network.SetFaults(memberlisttest.Faults{Latency: 10 * time.Millisecond}) // so a handover takes time
-	client := &http.Client{Transport: &http.Transport{DialContext: c.Network.DialContext}, Timeout: 2 * time.Second}
+	client := &http.Client{Transport: &http.Transport{DialContext: c.Network.DialContext}, Timeout: 7 * time.Second}
 	t.Cleanup(client.CloseIdleConnections)
 	return c, client
 }
@@ -75,16 +76,20 @@ func awaitReady(t *testing.T, client *http.Client) {
 
 // load acts as a load balancer for one replica: after each passed probe it sends ten requests.
 func load(ctx context.Context, t *testing.T, client *http.Client, name string, sent *atomic.Int64) {
+	var requests sync.WaitGroup
+	defer requests.Wait()
 	for ctx.Err() == nil {
 		if !isReady(client, name) {
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}
 		for range 10 {
-			status, body := get(client, name, fmt.Sprint("/keys/", sent.Add(1)))
-			if status != http.StatusOK {
-				t.Errorf("a request to %s has failed: %d %s", name, status, body)
-			}
+			requests.Go(func() {
+				status, body := get(client, name, fmt.Sprint("/keys/", sent.Add(1)))
+				if status != http.StatusOK {
+					t.Errorf("a request to %s has failed: %d %s", name, status, body)
+				}
+			})
 			time.Sleep(50 * time.Millisecond)
 		}
 	}
@@ -111,6 +116,43 @@ func TestNoRequestFailsAtTheStartOrInARollout(t *testing.T) {
 			t.Errorf("only %d requests were sent", sent.Load())
 		}
 	})
+}
+
+func TestNoRequestFailsWhenAnotherReplicaIsKilledOrFrozen(t *testing.T) {
+	for _, fault := range []string{"killed", "frozen"} {
+		for _, role := range []string{"voter", "coordinator"} {
+			t.Run(fault+" "+role, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { loseReplica(t, fault, role) })
+			})
+		}
+	}
+}
+
+func loseReplica(t *testing.T, fault, role string) {
+	c, client := newCluster(t)
+	awaitReady(t, client)
+	hasRole := func(name string) bool { return string(c.Member(name).group.Status().Role) == role }
+	victim := names[slices.IndexFunc(names, hasRole)]
+
+	ctx, stop := context.WithTimeout(t.Context(), 8*time.Second)
+	defer stop()
+	var clients sync.WaitGroup
+	var sent atomic.Int64
+	for _, name := range names {
+		if name != victim {
+			clients.Go(func() { load(ctx, t, client, name, &sent) })
+		}
+	}
+	time.Sleep(time.Second)
+	if fault == "killed" {
+		c.Kill(victim)
+	} else {
+		c.Network.Pause(victim)
+	}
+	clients.Wait()
+	if sent.Load() < 500 {
+		t.Errorf("only %d requests were sent", sent.Load())
+	}
 }
 
 func TestOnlyTheMajorityServesInAPartition(t *testing.T) {

@@ -148,6 +148,19 @@ func (c *Core) role() viewstatus.Role {
 	return viewstatus.RoleMember
 }
 
+// WhyNoShare explains a false result of Rights.HoldsShare.
+func (c *Core) WhyNoShare() string {
+	switch m := &c.member; {
+	case !m.leased():
+		return c.Status().NoLease
+	case m.leaving:
+		return "this member is leaving"
+	case m.standby:
+		return "this member is on standby"
+	}
+	return "this member waits for its keys"
+}
+
 func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 	m, expect := &c.member, c.founder.expect
 	switch {
