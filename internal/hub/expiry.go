@@ -50,7 +50,8 @@ func (t *Trust) noteOwn(cert *tls.Certificate) {
 		return
 	}
 	shown, roots := slices.Concat(cert.Certificate...), t.roots(x509.ExtKeyUsageServerAuth)
-	if !bytes.Equal(shown, own.shown) || !roots.Equal(own.roots) {
+	lacksAuthority := len(own.chain) < 2 // a certificate that is not valid yet may verify later
+	if lacksAuthority || !bytes.Equal(shown, own.shown) || !roots.Equal(own.roots) {
 		own.shown, own.roots = shown, roots
 		own.chain = chainOf(shown, roots, now)
 	}

@@ -58,3 +58,16 @@ func TestExpiryFollowsWhatTheCallbackReturns(t *testing.T) {
 		t.Errorf("%v lacks %v", got, renewed.Leaf.NotAfter)
 	}
 }
+
+func TestAuthorityIsFoundOnceTheCertificateIsValid(t *testing.T) {
+	conf, now := hubtest.NewAuthority().Renewing("a", time.Hour), time.Now().Add(-2*hubtest.Day)
+	conf.Time = func() time.Time { return now }
+	trust, log := hubtest.Must(hub.NewTrust(conf, nil)), logs.New(nil, nil, io.Discard)
+	hub.New(trust, nil).Attach("a", log, meter.New(nil))
+	shownBy(trust)
+	now = time.Now()
+	shownBy(trust)
+	if got := log.Problems().Expiries(); len(got) != 2 {
+		t.Errorf("got %v, want the certificate and its authority", got)
+	}
+}

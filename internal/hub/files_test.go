@@ -1,8 +1,12 @@
 package hub_test
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,25 +32,26 @@ func TestFilesLoadOrNameTheCause(t *testing.T) {
 	const parameters = "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
 	const oldEncryption = "KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n"
 	for name, tt := range map[string]struct{ cert, key, ca, says string }{
-		"chain and bundle":   {cert + ca, key, hubtest.NewAuthority().PEM() + ca, ""},
-		"one file":           {key + cert, cert + key, ca, ""},
-		"Windows":            {windows(cert), windows(key), windows(ca) + windows(ca), ""},
-		"comments":           {"subject=a\n" + cert, parameters + key, ca + "# the end", ""},
-		"indented":           {cert, key, strings.ReplaceAll(ca, "\n", "\n  "), ""},
-		"empty bundle":       {cert, key, "", "ca.crt has no PEM block"},
-		"zeros":              {cert, key, ca + "\x00\x00", "ca.crt: the file is no text"},
-		"half a bundle":      {cert, key, ca + ca[:100], "ca.crt has a PEM block that is cut off"},
-		"half a first line":  {cert, key, ca + ca[:3], "cut off"},
-		"half a chain":       {cert + ca[:100], key, ca, "tls.crt has a PEM block that is cut off"},
-		"half a key":         {cert, key[:len(key)-10], ca, "tls.key has a PEM block that is cut off"},
-		"damaged authority":  {cert, key, ca + strings.ReplaceAll(key, "PRIVATE KEY", "CERTIFICATE"), "ca.crt, PEM block 2"},
-		"swapped":            {key, cert, ca, "tls.crt has no PEM block of the type CERTIFICATE"},
-		"no key":             {cert, cert, ca, "tls.key has no PEM block of the type PRIVATE KEY"},
-		"key of another":     {ca + cert, key, ca, "does not match"},
-		"encrypted":          {cert, strings.ReplaceAll(key, "PRIVATE", "ENCRYPTED PRIVATE"), ca, "has an encrypted key"},
-		"encrypted, old way": {cert, strings.Replace(key, "KEY-----\n", oldEncryption, 1), ca, "has an encrypted key"},
-		"binary certificate": {string(issued.Leaf.Raw), key, ca, "format DER"},
-		"binary key":         {cert, string(hubtest.Must(x509.MarshalPKCS8PrivateKey(issued.PrivateKey))), ca, "format DER"},
+		"chain and bundle":    {cert + ca, key, hubtest.NewAuthority().PEM() + ca, ""},
+		"one file":            {key + cert, cert + key, ca, ""},
+		"Windows":             {windows(cert), windows(key), windows(ca) + windows(ca), ""},
+		"comments":            {"subject=a\n" + cert, parameters + key, ca + "# the end", ""},
+		"indented":            {cert, key, strings.ReplaceAll(ca, "\n", "\n  "), ""},
+		"empty bundle":        {cert, key, "", "ca.crt has no PEM block"},
+		"zeros":               {cert, key, ca + "\x00\x00", "ca.crt: the file is no text"},
+		"half a bundle":       {cert, key, ca + ca[:100], "ca.crt has a PEM block that is cut off"},
+		"half a first line":   {cert, key, ca + ca[:3], "cut off"},
+		"half a chain":        {cert + ca[:100], key, ca, "tls.crt has a PEM block that is cut off"},
+		"half a key":          {cert, key[:len(key)-10], ca, "tls.key has a PEM block that is cut off"},
+		"damaged authority":   {cert, key, ca + strings.ReplaceAll(key, "PRIVATE KEY", "CERTIFICATE"), "ca.crt, PEM block 2"},
+		"with trust settings": {cert, key, ca + strings.ReplaceAll(ca, "CERT", "TRUSTED CERT"), "has a TRUSTED CERTIFICATE"},
+		"swapped":             {key, cert, ca, "tls.crt has no PEM block of the type CERTIFICATE"},
+		"no key":              {cert, cert, ca, "tls.key has no PEM block of the type PRIVATE KEY"},
+		"key of another":      {ca + cert, key, ca, "does not match"},
+		"encrypted":           {cert, strings.ReplaceAll(key, "PRIVATE", "ENCRYPTED PRIVATE"), ca, "has an encrypted key"},
+		"encrypted, old way":  {cert, strings.Replace(key, "KEY-----\n", oldEncryption, 1), ca, "has an encrypted key"},
+		"binary certificate":  {string(issued.Leaf.Raw), key, ca, "format DER"},
+		"binary key":          {cert, string(hubtest.Must(x509.MarshalPKCS8PrivateKey(issued.PrivateKey))), ca, "format DER"},
 	} {
 		files := hubtest.NewFiles(t, issued, tt.ca)
 		hubtest.Write(files.Cert, tt.cert)
@@ -68,6 +73,7 @@ func shownBy(trust *hub.Trust) *tls.Certificate {
 func TestSettingsThatConflictWithFilesAreRefused(t *testing.T) {
 	authority := hubtest.NewAuthority()
 	issued, renewing := authority.Issue("a", time.Hour), authority.Renewing("a", time.Hour)
+	ecKey := hubtest.Must(x509.MarshalECPrivateKey(hubtest.Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))))
 	f := hubtest.NewFiles(t, issued, authority.PEM())
 	for _, tt := range []struct {
 		files hub.Files
@@ -80,6 +86,7 @@ func TestSettingsThatConflictWithFilesAreRefused(t *testing.T) {
 		{hub.Files{Cert: f.Cert, Key: f.Key}, nil, "CAFile is empty"},
 		{hub.Files{Cert: f.Cert, Key: f.Key, CA: "missing.crt"}, nil, "CAFile: open missing.crt"},
 		{hub.Files{Cert: f.Cert, Key: hubtest.KeyPEM(issued), CA: f.CA}, nil, "KeyFile: the path looks like a key, and is not shown"},
+		{hub.Files{Cert: f.Cert, Key: base64.StdEncoding.EncodeToString(ecKey), CA: f.CA}, nil, "is not shown"},
 		{f, &tls.Config{Certificates: []tls.Certificate{issued}}, "no Certificates"},
 		{f, &tls.Config{GetCertificate: renewing.GetCertificate}, "no Certificates"},
 		{f, &tls.Config{GetClientCertificate: renewing.GetClientCertificate}, "no Certificates"},

@@ -18,6 +18,9 @@ func readCertificates(path string) (certs []byte, err error) {
 		return nil, err
 	}
 	for i, block := range blocks {
+		if block.Type == "TRUSTED CERTIFICATE" {
+			return nil, fmt.Errorf("%s has a TRUSTED CERTIFICATE; convert it with openssl x509", path)
+		}
 		if block.Type != "CERTIFICATE" {
 			continue
 		}

@@ -36,9 +36,11 @@ func ParseSerfKey(text string) ([]byte, error) {
 // private key in PEM form, without its first line or in base64 once more.
 func LooksLikeKey(path string) bool {
 	_, err := ParseKey(path)
-	isClusterKey := err == nil && !beginsWithFolder(path)
+	_, notBase64 := base64.StdEncoding.DecodeString(path)
+	isLongBase64 := notBase64 == nil && len(path) >= 160 // as an RSA or ECDSA key is
+	isBareKey := (err == nil || isLongBase64) && !beginsWithFolder(path)
 	const ed25519, dashes = "MC4CAQAwBQYDK2Vw", "LS0tLS1CRUdJTi" // how PKCS #8 and "-----BEGIN " begin in base64
-	return isClusterKey || strings.Contains(path, "-----BEGIN ") || strings.HasPrefix(path, ed25519) || strings.HasPrefix(path, dashes)
+	return isBareKey || strings.Contains(path, "-----BEGIN ") || strings.HasPrefix(path, ed25519) || strings.HasPrefix(path, dashes)
 }
 
 // beginsWithFolder reports whether path is absolute, and its first folder exists. Any path of 22, 32
