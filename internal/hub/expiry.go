@@ -18,6 +18,7 @@ type ownChain struct {
 	chain    []*x509.Certificate
 	shown    []byte         // the certificates from which chain was made
 	roots    *x509.CertPool // and the authorities
+	early    bool           // the certificate was not valid yet, so chain lacks its authority
 	problems *problem.List  // nil before reportTo
 }
 
@@ -50,10 +51,10 @@ func (t *Trust) noteOwn(cert *tls.Certificate) {
 		return
 	}
 	shown, roots := slices.Concat(cert.Certificate...), t.roots(x509.ExtKeyUsageServerAuth)
-	lacksAuthority := len(own.chain) < 2 // a certificate that is not valid yet may verify later
-	if lacksAuthority || !bytes.Equal(shown, own.shown) || !roots.Equal(own.roots) {
+	if own.early || !bytes.Equal(shown, own.shown) || !roots.Equal(own.roots) {
 		own.shown, own.roots = shown, roots
 		own.chain = chainOf(shown, roots, now)
+		own.early = len(own.chain) > 0 && now.Before(own.chain[0].NotBefore)
 	}
 	note := func(what string, c *x509.Certificate) {
 		e := problem.Expiry{What: what, Until: c.NotAfter, Notice: logs.CertificateWarning}

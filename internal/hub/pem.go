@@ -19,7 +19,7 @@ func readCertificates(path string) (certs []byte, err error) {
 	}
 	for i, block := range blocks {
 		if block.Type == "TRUSTED CERTIFICATE" {
-			return nil, fmt.Errorf("%s has a TRUSTED CERTIFICATE; convert it with openssl x509", path)
+			return nil, fmt.Errorf("%s has a TRUSTED CERTIFICATE in PEM block %d; convert that block with openssl x509", path, i+1)
 		}
 		if block.Type != "CERTIFICATE" {
 			continue
