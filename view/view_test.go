@@ -61,7 +61,7 @@ func TestOwnersAreTheActiveMembersSortedByWeight(t *testing.T) {
 		if holder := (&state.State{Members: members}).Owner(key); len(sorted) > 0 && holder.Name != sorted[0] {
 			t.Fatalf("seed %d: %s holds the key, want %s", seed, holder.Name, sorted[0])
 		}
-		for _, n := range []int{-1, 0, 1, 2, 3, random.IntN(len(members) + 2), len(sorted), math.MaxInt} {
+		for _, n := range []int{-1, 0, 1, 2, 3, 8, 9, random.IntN(len(members) + 2), len(sorted), math.MaxInt} {
 			want := sorted[:max(0, min(n, len(sorted)))]
 			for call, got := range map[string][]string{
 				"Group": g.Owners(key, n),
