@@ -38,7 +38,7 @@ import (
 // Ready never waits for the network or for callbacks. After an error, keep requests away from the
 // node, but let it run: do not use Ready for a liveness probe.
 //
-// A service that routes requests with module view has its own probe:
+// A service that owns keys with module view has its own probe:
 // [github.com/swimguard/memberlist/view.Group.Ready].
 func Ready(list *memberlist.Memberlist) error {
 	s := list.Status()

@@ -64,6 +64,7 @@ type service struct {
 	server   *http.Server
 	client   *http.Client
 	draining atomic.Bool
+	routing  atomic.Int64 // requests in route
 }
 
 func start(conf *memberlist.Config, groupConf view.Config, join string, listener net.Listener, peers *http.Transport) (*service, error) {
@@ -101,6 +102,9 @@ func (s *service) Close() error {
 	defer s.client.CloseIdleConnections()
 	s.draining.Store(true)
 	time.Sleep(balancerDelay)
+	for began := time.Now(); s.routing.Load() > 0 && time.Since(began) < 6*time.Second; {
+		time.Sleep(20 * time.Millisecond) // a request may be waiting for a new owner
+	}
 	left := errors.Join(
 		s.group.Leave(context.Background()), // the keys move to other replicas
 		s.group.Shutdown(),

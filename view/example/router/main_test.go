@@ -149,10 +149,36 @@ func loseReplica(t *testing.T, fault, role string) {
 	} else {
 		c.Network.Pause(victim)
 	}
+	serves := func(name string) bool { return name != victim && isReady(client, name) }
+	for ctx.Err() == nil {
+		if !slices.ContainsFunc(names, serves) {
+			t.Error("no replica is ready")
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
 	clients.Wait()
 	if sent.Load() < 500 {
 		t.Errorf("only %d requests were sent", sent.Load())
 	}
+}
+
+func TestDrainingReplicaFinishesItsRequestsForAFrozenOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, client := newCluster(t)
+		awaitReady(t, client)
+		var requests sync.WaitGroup
+		defer requests.Wait()
+		for key := range 30 {
+			requests.Go(func() {
+				time.Sleep(balancerDelay - 100*time.Millisecond)
+				if status, body := get(client, "n4", fmt.Sprint("/keys/", key)); status != http.StatusOK {
+					t.Errorf("the request has failed: %d %s", status, body)
+				}
+			})
+		}
+		time.AfterFunc(balancerDelay-200*time.Millisecond, func() { c.Network.Pause("n5") })
+		c.Stop("n4")
+	})
 }
 
 func TestOnlyTheMajorityServesInAPartition(t *testing.T) {

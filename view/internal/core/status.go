@@ -151,12 +151,12 @@ func (c *Core) role() viewstatus.Role {
 // WhyNoShare explains a false result of Rights.HoldsShare.
 func (c *Core) WhyNoShare() string {
 	switch m := &c.member; {
-	case !m.leased():
-		return c.Status().NoLease
 	case m.leaving:
-		return "this member is leaving"
+		return "this member is leaving or has left"
 	case m.standby:
 		return "this member is on standby"
+	case !m.leased():
+		return c.Status().NoLease
 	}
 	return "this member waits for its keys"
 }
