@@ -125,7 +125,7 @@ func (e Evidence) String() string {
 	case EvidencePaused:
 		return "this node itself did not run, or received nothing, for " + d
 	case EvidenceWithheld:
-		return "not accused: most probes of this node fail, or are proved wrong"
+		return "not suspected: most probes of this node fail, or are proved wrong"
 	case EvidenceHeld:
 		return "came back after failing again and again; not reported for " + d
 	case EvidenceShown:

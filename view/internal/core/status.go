@@ -173,18 +173,18 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 	case c.epoch == 0 && expect == 0:
 		return "no group is in sight, and with Expect 0 only Found begins one"
 	case c.epoch == 0 && len(c.peers) < expect:
-		return fmt.Sprintf("no group is in sight, and only %d of the %d members that Expect needs to found one", len(c.peers), expect)
+		return fmt.Sprintf("no group is in sight, and only %d of the %d members that Expect needs to bootstrap one", len(c.peers), expect)
 	case c.epoch == 0 && c.peers[0] == c.self.Name && slices.ContainsFunc(c.peers, c.founder.hinders):
-		return fmt.Sprintf("the founding waits for %q, which does not report, is leaving, or cannot write", c.peers[slices.IndexFunc(c.peers, c.founder.hinders)])
+		return fmt.Sprintf("the bootstrap waits for %q, which does not report, is leaving, or cannot write", c.peers[slices.IndexFunc(c.peers, c.founder.hinders)])
 	case c.epoch == 0:
-		return fmt.Sprintf("%q founds the group once it gets packets from all members in sight, and as many have an Expect as the highest demands", c.peers[0])
+		return fmt.Sprintf("%q bootstraps the group once it gets packets from all members in sight, and as many have an Expect as the highest demands", c.peers[0])
 	case !answered && spare < 0:
 		return fmt.Sprintf("the voters %q are out of reach or have lost their state, and the others are no majority (%d of %d members are in sight); "+
 			"if they are gone for good, call Found", missing, len(c.peers), max(len(c.peers), c.outline.Size))
 	case !answered:
 		return "no coordinator answers: this member is cut off, or the voters have no majority"
 	case m.newest() == noState:
-		return "the list of members has not arrived; a long one needs a stream (TCP) from the coordinator"
+		return "the list of members has not arrived; a long one needs a TCP connection from the coordinator"
 	case len(m.holds) > 0:
 		return "a function of Lead or Own has not returned, although its context has ended"
 	case m.newest().Number == 0:
@@ -214,6 +214,6 @@ func (c *Core) exposed() string {
 	if c.self.Durable {
 		who = "that start with an empty Dir"
 	}
-	return fmt.Sprintf("Expect is %d, but %d members run: any %d %s while they are cut off from the others found a second group; "+
+	return fmt.Sprintf("Expect is %d, but %d members run: any %d %s while they are cut off from the others bootstrap a second group; "+
 		"set a Roster, or Expect to the number of members, or to 0 once the group runs", expect, members, expect, who)
 }
