@@ -11,10 +11,12 @@ import (
 // not. It tells package memberlisttest to give test clusters the defaults of those modules.
 func RegisterDropIn() { testprocess.DropInLinked.Store(true) }
 
-// UseDropInDefaults is for the drop-in modules, which call it for every Config. It calls
-// [Config.HideRestarts] and sets HideSuspicions; a program can choose each of these by itself. A
-// second call does nothing, so the program can change these settings afterwards. A nil Config is
-// ignored.
+// UseDropInDefaults gives c the defaults of the drop-in modules, which call it for every Config.
+// A test can call it to give a member of package memberlisttest the same defaults.
+//
+// It calls [Config.HideRestarts] and sets HideSuspicions; a program can choose each of these by
+// itself. A second call does nothing, so the program can change these settings afterwards. A nil
+// Config is ignored.
 func (c *Config) UseDropInDefaults() {
 	if c == nil || c.dropIn {
 		return

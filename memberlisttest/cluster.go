@@ -117,8 +117,9 @@ func NewClusterOf[M interface{ Memberlist() *memberlist.Memberlist }](t testing.
 //
 // To end a member, call [Cluster.Stop] and not the service's own method. Stop calls the service's
 // Shutdown or Close, which may take a context; so do Kill and the end of the test. If M declares
-// Shutdown(ctx) and also has Close(), even from an embedded http.Server, Stop begins with the first,
-// and the others call the second. A method that M inherits may be called after its own.
+// Shutdown(ctx) and also has Close(), even from an embedded http.Server, Stop calls Shutdown, and
+// then the service's own Close only if the Memberlist still runs. Kill and the end of the test call
+// only Close. A method that M inherits may be called after its own.
 // To choose for yourself, return a wrapper that has
 // only one of them. The test fails if that method or create takes over five minutes, or over
 // [Cluster.Timeout] if that is longer.

@@ -27,8 +27,8 @@ const hostWindow = 8 << 20
 
 // Host has the TCP sockets of one member, for the service's own protocol, such as HTTP or gRPC.
 // Partitions, pauses and the other faults of the member hit these connections too, even those to
-// itself. A Host has the member's IP address, no loopback address, and no TCP keep-alive. Any
-// goroutine may use it.
+// itself. A Host has the member's IP address, no loopback address, and no TCP keep-alive. Its
+// connections have no CloseWrite. Any goroutine may use it.
 //
 // The sockets outlive Memberlist.Shutdown, so that a service can drain. They close at
 // [Cluster.Kill], at the end of [Cluster.Stop], and at [Network.Close]. After [Cluster.Restart],
