@@ -2,51 +2,67 @@ package serf
 
 import (
 	"fmt"
+	"net"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
+// The events must arrive in every run, but docs/limits.md bounds the load only "usually", so the median is checked.
+// Each member draws the time and the partner of its repairs, and a repair is two push/pulls, of which the first only reads.
+// So five members that happen to choose one partner in one second exceed the limit, in up to one run of a hundred.
 func TestEventsArriveWhileManyAreCutOff(t *testing.T) {
 	testkit.Heavy(t)
+	const runs = 3
 	for _, size := range testkit.Sample(t, []int{9, 33, 64, 200}, []int{33}) {
-		run(t, func(c cluster) {
-			requests := &pushPullLog{counts: map[targetAndSecond]int{}}
-			nodes := c.form(size, func(conf *Config) { conf.MemberlistConfig.LogOutput = requests })
-			requests.takeMost(nil) // the joins
-			healthy := nodes[:size-size/3]
-			var away []string
-			for _, n := range nodes[len(healthy):] {
-				away = append(away, n.name)
-			}
-			c.Partition(away)
-			// Gossip then misses one member in a thousand. Here it misses every third, and has no second chance.
-			for i := 1; i < len(healthy); i += 3 {
-				c.Cut(memberlisttest.Any, healthy[i].name)
-			}
-			for i := range 5 {
-				c.must(healthy[0].UserEvent(fmt.Sprint("e", i), nil, false))
-			}
-			pass(time.Second)
-			for _, n := range healthy {
-				c.Mend(memberlisttest.Any, n.name)
-			}
-			if most := c.mostConnectionsInASecond(healthy, 29); most > 40 {
-				t.Errorf("one of %d members has got %d TCP connections in a second, want 40 at most", size, most)
-			}
-			if most := requests.takeMost(healthy); most == 0 || most > 8 {
-				t.Errorf("one of %d members has served %d push/pulls in a second, want 1 to 8", size, most)
-			}
-			for _, n := range healthy {
-				c.equal(fmt.Sprint("events at ", n.name, " of ", size), len(n.told("user ")), 5)
-			}
-		})
+		connections, pushPulls := make([]uint64, runs), make([]int, runs)
+		for i := range runs {
+			run(t, func(c cluster) { connections[i], pushPulls[i] = c.checkEventsWithAThirdCutOff(size) })
+		}
+		slices.Sort(connections)
+		slices.Sort(pushPulls)
+		if connections[runs/2] > 40 {
+			t.Errorf("the busiest of %d members has got %v TCP connections in a second, want a median of 40 at most", size, connections)
+		}
+		if pushPulls[0] == 0 || pushPulls[runs/2] > 8 {
+			t.Errorf("the busiest of %d members has served %v push/pulls in a second, want some in each run, and a median of 8 at most", size, pushPulls)
+		}
 	}
+}
+
+// checkEventsWithAThirdCutOff checks that events reach all healthy members. It returns the most that one of them has got in a second.
+func (c cluster) checkEventsWithAThirdCutOff(size int) (connections uint64, pushPulls int) {
+	requests := &pushPullLog{counts: map[targetAndSecond]int{}}
+	nodes := c.form(size, requests.watch)
+	requests.takeMost(nil) // the joins
+	healthy := nodes[:size-size/3]
+	var away []string
+	for _, n := range nodes[len(healthy):] {
+		away = append(away, n.name)
+	}
+	c.Partition(away)
+	// Gossip then misses one member in a thousand. Here it misses every third, and has no second chance.
+	for i := 1; i < len(healthy); i += 3 {
+		c.Cut(memberlisttest.Any, healthy[i].name)
+	}
+	for i := range 5 {
+		c.must(healthy[0].UserEvent(fmt.Sprint("e", i), nil, false))
+	}
+	pass(time.Second)
+	for _, n := range healthy {
+		c.Mend(memberlisttest.Any, n.name)
+	}
+	connections = c.mostConnectionsInASecond(healthy, 29)
+	for _, n := range healthy {
+		c.equal(fmt.Sprint("events at ", n.name, " of ", size), len(n.told("user ")), 5)
+	}
+	return connections, requests.takeMost(healthy)
 }
 
 // mostConnectionsInASecond lets some seconds pass. It counts the connections among these nodes.
@@ -70,7 +86,8 @@ func (c cluster) mostConnectionsInASecond(nodes []*node, seconds int) (most uint
 	return most
 }
 
-// pushPullLog reads the logs of all members, and counts the push/pulls that they begin.
+// pushPullLog counts the push/pulls that members begin. It watches their streams, because the rate limit of their
+// logs would hide a flood.
 type pushPullLog struct {
 	mu     sync.Mutex
 	counts map[targetAndSecond]int
@@ -81,13 +98,39 @@ type targetAndSecond struct {
 	second int64
 }
 
-func (l *pushPullLog) Write(line []byte) (int, error) {
-	if _, target, ok := strings.Cut(string(line), "Initiating push/pull sync with: "); ok {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.counts[targetAndSecond{strings.Fields(target)[0], time.Now().Unix()}]++
+func (l *pushPullLog) watch(conf *Config) {
+	conf.MemberlistConfig.Transport = watchedTransport{conf.MemberlistConfig.Transport.(*memberlisttest.Transport), l}
+}
+
+type watchedTransport struct {
+	*memberlisttest.Transport
+	log *pushPullLog
+}
+
+func (t watchedTransport) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	conn, err := t.Transport.DialAddressTimeout(to, timeout)
+	if err != nil {
+		return nil, err
 	}
-	return len(line), nil
+	return &watchedStream{Conn: conn, target: to.Name, log: t.log}, nil
+}
+
+type watchedStream struct {
+	net.Conn
+	target string
+	log    *pushPullLog
+	first  sync.Once
+}
+
+func (s *watchedStream) Write(b []byte) (int, error) {
+	s.first.Do(func() {
+		if wire.Type(b[0]) == wire.TypePushPull {
+			s.log.mu.Lock()
+			defer s.log.mu.Unlock()
+			s.log.counts[targetAndSecond{s.target, time.Now().Unix()}]++
+		}
+	})
+	return s.Conn.Write(b)
 }
 
 // takeMost returns the most that one of the nodes has served in a second, since the last call.
@@ -127,7 +170,7 @@ func TestRepairGivesNoOldEventToAMemberThatHasNotJoined(t *testing.T) {
 	for range 5 {
 		run(t, func(c cluster) {
 			requests := &pushPullLog{counts: map[targetAndSecond]int{}}
-			survivor := c.start("survivor", func(conf *Config) { conf.MemberlistConfig.LogOutput = requests })
+			survivor := c.start("survivor", requests.watch)
 			others := c.form(3)
 			c.join(others[0], survivor) // the survivor has no seed, which it would join again by itself
 			c.must(survivor.UserEvent("old", nil, false))
