@@ -115,9 +115,7 @@ func TestPrintConfigWarnsOfWhatIsInUse(t *testing.T) {
 }
 
 func TestPrintConfigWarnsOfMissingPermissions(t *testing.T) {
-	if os.Geteuid() <= 0 {
-		t.Skip("needs a user whom permissions bind")
-	}
+	obeyPermissions(t)
 	inFolderWith(t, map[string]string{"key": strings.Repeat("0a", 32)})
 	os.Chmod("key", 0o400)
 	os.Chmod(".", 0o500)
