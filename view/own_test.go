@@ -166,3 +166,21 @@ func TestOwnsAllocatesNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnRefusesANilFunction(t *testing.T) {
+	inBubble(t, 1, func(c *cluster) {
+		if c.start("only").Own(c.Context(), "key", nil) == nil {
+			c.Error("no error")
+		}
+	})
+}
+
+func TestAdvanceToALowerTokenKeepsTheJob(t *testing.T) {
+	inBubble(t, 1, func(c *cluster) {
+		c.boot(1)
+		turns, _ := c.own("key", c.members...)
+		job := next(c, turns)
+		c.check(job.Advance(job.ctx, job.token-1))
+		c.check(context.Cause(job.ctx))
+	})
+}

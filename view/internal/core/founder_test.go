@@ -125,8 +125,9 @@ func TestHowManyHellosAMemberSends(t *testing.T) {
 		2 + 5: {"the first of the roster": asItIs},
 		2 + 3: {"after four tries": func(g *group) { g.self.Name, g.m.tries = "b", 4 }},
 		2: {
-			"after three tries": func(g *group) { g.self.Name, g.m.tries = "b", 3 },
-			"a group runs":      func(g *group) { g.m.answered = g.now },
+			"after three tries":    func(g *group) { g.self.Name, g.m.tries = "b", 3 },
+			"retries with a lease": func(g *group) { g.self.Name, g.m.tries, g.m.leaseEnd = "b", 2, g.now+1 },
+			"a group runs":         func(g *group) { g.m.answered = g.now },
 		},
 	})
 }
@@ -135,8 +136,14 @@ func TestFoundingWaitsForAllInSight(t *testing.T) {
 	outcomes(t, (*group).loseGroup, func(g *group) bool { return g.founder.gathered() > 0 }, map[bool]when{
 		true: {"all report": asItIs, "alone for a lease": func(g *group) { g.peers, g.now = g.peers[:1], g.now+testLease }},
 		false: {
-			"one is silent":      func(g *group) { delete(g.founder.reports, "b") },
-			"just started alone": func(g *group) { g.peers = g.peers[:1] },
+			"one is silent":              func(g *group) { delete(g.founder.reports, "b") },
+			"just started alone":         func(g *group) { g.peers = g.peers[:1] },
+			"reports before a new epoch": func(g *group) { g.adopt(200, &g.s.Outline) },
+			"reports before Found":       func(g *group) { g.Found() },
+			"old reports": func(g *group) {
+				g.now += testLease
+				g.founder.run(g.m, g.hello)
+			},
 		},
 	})
 }
@@ -153,4 +160,32 @@ func TestFoundWaitsForASilentMemberUnlessItIsSuspect(t *testing.T) {
 			t.Errorf("suspect %v: founds with %d members", suspect, got)
 		}
 	}
+}
+
+func TestWhenVotersThatCannotElectAreReplaced(t *testing.T) {
+	const emptyDir = 9
+	outcomes(t, func(g *group) {
+		g.loseGroup()
+		g.founder.reports["a"].Disk = emptyDir
+		g.founder.judge()
+		g.now += 3*testLease + 1
+	}, func(g *group) int { return g.founder.judge() }, map[int]when{5: {"after three leases": asItIs}, 0: {
+		"earlier":              func(g *group) { g.now-- },
+		"all have their state": (*group).loseGroup,
+		"a majority may run out of sight": func(g *group) {
+			g.peers = []string{"a", "d", "e"}
+			delete(g.founder.reports, "b")
+			delete(g.founder.reports, "c")
+		},
+		"a member was unfit meanwhile": func(g *group) {
+			g.founder.reports["e"].Flags = wire.Unfit
+			g.founder.judge()
+			g.founder.reports["e"].Flags = 0
+		},
+		"an epoch has just begun": func(g *group) {
+			g.adopt(200, &g.s.Outline)
+			g.loseGroup()
+			g.founder.reports["a"].Disk = emptyDir
+		},
+	}})
 }

@@ -20,6 +20,9 @@ func TestWhenAKeyIsHeld(t *testing.T) {
 		"not settled":        func(g *group) { g.m.settled.View = 4 },
 		"on standby":         standBy,
 		"leaving":            (*group).Leave,
+		"a view was missed": func(g *group) {
+			g.m.handleAnswer(&wire.Message{State: g.s.Apply(new(state.Change)).Apply(new(state.Change))})
+		},
 	}}
 	holdsAt := func(now Time) func(*group) bool {
 		return func(g *group) bool {
@@ -125,6 +128,10 @@ func TestWhenTheNextRenewalIsDue(t *testing.T) {
 		0: {
 			"standby": standBy,
 			"Raise":   func(g *group) { g.Raise(105) },
+			"the first answer after an outage": func(g *group) {
+				g.now += 2 * testLease
+				g.m.handleGrant(&wire.Message{Sent: g.now})
+			},
 			"the last drain ends": func(g *group) {
 				g.Cancel(state.Leadership)
 				g.Release(state.Leadership)
@@ -134,6 +141,7 @@ func TestWhenTheNextRenewalIsDue(t *testing.T) {
 		testLease / 12: {
 			"much of the lease is left":     retry(3, origin+testLease*3/5),
 			"the third try without a lease": retry(3, 0),
+			"a new view":                    func(g *group) { g.learn(state.Change{}) },
 			"one of two drains ends": func(g *group) {
 				g.hang()
 				g.Release("hung")
@@ -195,8 +203,19 @@ func TestWhatARenewalAsksFor(t *testing.T) {
 		wire.ReadyOnStandby | wire.Standby: {"on standby": standBy},
 		wire.Ready | wire.Standby:          {"in an empty view": func(g *group) { g.m.standby, g.m.newest().Members = true, nil }},
 		0: {
-			"on probation": func(g *group) { g.now-- },
-			"unanswered":   func(g *group) { g.m.tries = 4 },
+			"on probation":   func(g *group) { g.now-- },
+			"unanswered":     func(g *group) { g.m.tries = 4 },
+			"without a view": func(g *group) { g.m.reset() },
+			"just answered again": func(g *group) {
+				g.m.tries = 3
+				g.m.renew()
+				g.m.handleGrant(&wire.Message{Sent: g.now})
+			},
+			"expelled twice": func(g *group) {
+				g.learn(state.Change{Joined: g.s.Members[:1]})
+				expel(g)
+				g.now += 10*testLease - 1
+			},
 			"a job drains": func(g *group) { g.m.holds["job"] = new(hold) },
 		},
 	})
@@ -350,4 +369,69 @@ func TestEmptyViewNeedsNoVote(t *testing.T) {
 		true:  {"a voter": asItIs, "a restarted voter": func(g *group) { g.m.reset() }},
 		false: {"all have left": func(g *group) { g.learn(state.Change{Left: []uint64{1, 2, 3, 4, 5}}) }},
 	})
+}
+
+func TestMemberNeverReturnsToAnEarlierState(t *testing.T) {
+	g := newGroup("abc")
+	g.learn(state.Change{Seats: g.s.Seats[:1]})
+	newest := g.m.newest()
+	for _, outline := range []state.Outline{g.s.Outline, {Rev: 7, Number: 4}} {
+		g.m.handleAnswer(&wire.Message{State: &state.State{Outline: outline}})
+		if g.m.newest() != newest {
+			t.Fatalf("it has taken %+v", outline)
+		}
+	}
+}
+
+func TestRetriesGoThroughAnotherVoter(t *testing.T) {
+	g := newGroup("abc")
+	g.m.coordinator = "b"
+	for i := range 20 {
+		g.m.renew()
+		if want := []string{"b", "c"}[i%2]; g.outbox[i].To != want {
+			t.Errorf("try %d goes to %q, want %q", i, g.outbox[i].To, want)
+		}
+	}
+}
+
+func TestWhichTroubleARenewalReports(t *testing.T) {
+	outcomes(t, asItIs, func(g *group) wire.Flags {
+		return g.renewal().Flags & (wire.Unfit | wire.Urgent | wire.Retry)
+	}, map[wire.Flags]when{
+		0:           {"none": asItIs},
+		wire.Unfit:  {"a failed write": fillDisk, "lost votes": contradictRaft},
+		wire.Urgent: {"never answered": func(g *group) { g.m.reset() }},
+	})
+}
+
+func TestWhenTheLastVotersMayGo(t *testing.T) {
+	outcomes(t, func(g *group) {
+		g.Leave()
+		g.learn(state.Change{Left: []uint64{1, 2, 3, 4, 5}})
+	}, func(g *group) bool { return g.Progress().Left }, map[bool]when{
+		true: {
+			"alone":          func(g *group) { g.peers = g.peers[:1] },
+			"after a moment": func(g *group) { g.now += testLease / 4 },
+		},
+		false: {
+			"at once": asItIs,
+			"a job still runs": func(g *group) {
+				g.hang()
+				g.now += testLease
+			},
+			"a new member needs the vote": func(g *group) {
+				g.learn(state.Change{Joined: []*state.Member{{Name: "x", Boot: 9, Wants: g.s.Settings}}})
+				g.now += testLease
+			},
+		},
+	})
+}
+
+func TestChangesNeedAStateToBeginWith(t *testing.T) {
+	g := newGroup("abc")
+	g.m.reset()
+	g.learn(state.Change{Joined: g.s.Members})
+	if g.Progress().InView {
+		t.Errorf("%+v", g.m.newest())
+	}
 }

@@ -43,3 +43,10 @@ func TestLateSettlementBlocksNoKeyAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestViewNeverOutgrowsWhatMembersDecode(t *testing.T) {
+	full := &State{Members: slices.Repeat([]*Member{{Boot: 1}}, MaxMembers)}
+	if next := full.Apply(&Change{Joined: []*Member{{Boot: 2}}}); len(next.Members) != MaxMembers {
+		t.Errorf("%d members", len(next.Members))
+	}
+}
