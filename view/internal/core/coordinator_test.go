@@ -183,6 +183,10 @@ func TestWhoseStandbyIsToggled(t *testing.T) {
 		"[]": {
 			"not heard in this term": func(g *group) { g.p["c"].spoke, g.p["c"].record.Standby = 0, true },
 			"a former member":        func(g *group) { g.p["x"].record.Standby = true },
+			"a late application": func(g *group) {
+				g.p["b"].record.Standby = true
+				g.co.handleRenew(&wire.Message{From: "b", Boot: 2, Flags: wire.Standby, Member: &state.Member{Name: "b", Boot: 2}})
+			},
 		},
 	})
 }
@@ -276,7 +280,11 @@ func depart(names string) func(*group) {
 
 func TestWhoGetsASeat(t *testing.T) {
 	outcomes(t, asItIs, (*group).nextCommittee, map[string]when{
-		"": {"all is well": asItIs, "all leave": depart("abcde"), "a leaving voter completes three": depart("bde")},
+		"": {
+			"all is well": asItIs, "all leave": depart("abcde"), "a leaving voter completes three": depart("bde"),
+			"a voter is late":                   func(g *group) { g.p["b"].spoke = 0 },
+			"too few answer to fill five seats": func(g *group) { g.s.Voters, g.p["e"].spoke = 5, 0 },
+		},
 		"acd": {
 			"an unfit voter":          func(g *group) { g.p["b"].unfit = true },
 			"and a member leaves":     func(g *group) { g.p["b"].unfit, g.p["e"].leaving = true, true },
@@ -284,7 +292,11 @@ func TestWhoGetsASeat(t *testing.T) {
 			"the youngest is silent":  func(g *group) { g.p["b"].departs, g.p["e"].spoke = true, 0 },
 		},
 		"ace": {"a voter leaves": depart("b"), "a voter on standby": func(g *group) { g.p["b"].record.Standby = true }},
-		"abe": {"another zone": func(g *group) { g.p["e"].record.Zone = "z" }},
+		"abe": {
+			"another zone": func(g *group) { g.p["e"].record.Zone = "z" },
+			"stored state": func(g *group) { g.p["e"].record.Durable = true },
+		},
+		"a": {"two members want one voter": func(g *group) { g.s.Voters, g.s.Members = 1, g.s.Members[:2] }},
 		"aed": {
 			"two voters leave": depart("bc"),
 			"all voters leave": depart("abc"),
@@ -399,5 +411,88 @@ func TestFileHasPendingEntriesAndTheirRules(t *testing.T) {
 	g.co.log.store(f)
 	if len(f.Entries) != 1 || f.Rules != state.StandbyRules {
 		t.Errorf("%+v", f)
+	}
+}
+
+func TestRenewalsBeyondTheBoundsAreDropped(t *testing.T) {
+	crowd := func(g *group) { g.co.processes = slices.Repeat(g.co.processes[:1], maxProcesses) }
+	outcomes(t, asItIs, func(g *group) string {
+		before := len(g.co.renewals)
+		g.co.handleRenew(&wire.Message{From: "b", Boot: 2})
+		g.co.handleRenew(application())
+		return fmt.Sprintf("%d taken, %d dropped", len(g.co.renewals)-before, g.dropped)
+	}, map[string]when{
+		"2 taken, 0 dropped": {"there is room": asItIs},
+		"1 taken, 1 dropped": {
+			"no room for a new process": crowd,
+			"room for one renewal":      func(g *group) { g.co.renewals = make([]renewal, maxRenewals-1) },
+		},
+	})
+}
+
+// commitChange gives the coordinator the next State.
+func (g *group) commitChange(c state.Change) {
+	before := g.co.state()
+	g.co.log.machine.Apply(&state.Entry{Change: &c})
+	g.co.applied(before)
+}
+
+// takeRecipients empties the outbox, and returns to whom its messages go.
+func (g *group) takeRecipients() (names string) {
+	for _, out := range g.outbox {
+		names += out.To
+	}
+	g.outbox = nil
+	return names
+}
+
+func TestWhoIsToldOfANewView(t *testing.T) {
+	outcomes(t, (*group).addApplicant, func(g *group) string {
+		g.commitChange(state.Change{})
+		g.co.applied(g.co.state())                                  // an entry that changes nothing
+		g.co.handleRenew(&wire.Message{From: "b", Boot: 2, Rev: 5}) // has crossed the view on its way
+		return g.takeRecipients()
+	}, map[string]when{
+		"abcdex": {"all have just spoken": asItIs},
+		"abcde":  {"all are silent": func(g *group) { g.now += testLease / 2 }},
+	})
+}
+
+func TestWaitForAnEarlierEpochBeginsWithTheFirstView(t *testing.T) {
+	for passed, want := range map[time.Duration]uint64{long(testLease) - 1: 0, long(testLease): 1} {
+		g := newGroup("abc")
+		g.s.Number, g.co.settled = 0, 0
+		g.co.log.machine.Wait, g.co.log.machine.WaitFor = testLease, 1
+		g.now += 2 * testLease
+		g.commitChange(state.Change{})
+		g.now += passed
+		g.co.settle()
+		if g.co.settled != want {
+			t.Errorf("%v after the first view, view %d is settled", passed, g.co.settled)
+		}
+	}
+}
+
+func TestCoordinatorProposesOneEntryAtATimeAndOnlyWithAMajority(t *testing.T) {
+	waitHasEnded := func(g *group) { g.co.log.machine.Wait, g.co.runAt = testLease, g.now }
+	outcomes(t, waitHasEnded, func(g *group) uint64 {
+		g.co.run()
+		g.voter.drain()
+		return g.co.log.unapplied()
+	}, map[uint64]when{
+		1: {"the end of the wait": asItIs, "a seat comes first": depart("b")},
+		0: {
+			"a view is being prepared": (*group).addApplicant,
+			"no majority":              func(g *group) { g.co.confirmedAt -= testLease },
+		},
+	})
+}
+
+func TestCoordinatorNoticesItsLossAtTheNextTick(t *testing.T) {
+	g := newGroup("abc")
+	g.co.heartbeats.paths = []*path{{to: g.s.Seats[1], sent: 10}}
+	g.Run()
+	if limit := g.co.silenceLimit(); limit != 2*testLease {
+		t.Errorf("it expels after %v", limit)
 	}
 }

@@ -177,8 +177,8 @@ func TestCoordinatorWhoseDiskHangsIsReplaced(t *testing.T) {
 	for range maxOutbox {
 		w.step(h, h.member.renewNow)
 	}
-	if held := len(h.gate.covered) + len(h.gate.later); held != maxOutbox {
-		t.Errorf("%d messages wait", held)
+	if held := len(h.gate.covered) + len(h.gate.later); held != maxOutbox || h.dropped == 0 {
+		t.Errorf("%d messages wait, and %d are dropped", held, h.dropped)
 	}
 }
 
@@ -219,6 +219,10 @@ func TestWhatPassesAWrite(t *testing.T) {
 			"a seat":                   func(g *group) { g.voter.seat++ },
 			"an entry committed alone": func(g *group) { g.gate.stored.last-- },
 			"a view that raises":       apply(state.Change{Offset: 1}),
+			"a view with a longer lease": func(g *group) {
+				g.s.Members[0].Wants.Lease++
+				apply(state.Change{Left: []uint64{2, 3, 4, 5}})(g)
+			},
 		},
 		"": {
 			"a disk ID":       func(g *group) { g.self.Disk++ },
@@ -352,6 +356,19 @@ func TestDrainingMemberNeedsTheRevisionOfTheNewestView(t *testing.T) {
 	for rev, want := range map[uint64]uint64{5: 4, 6: 6, 7: 6, 8: 4} {
 		if got := knows(rev); got != want {
 			t.Errorf("revision %d counts as view %d, want %d", rev, got, want)
+		}
+	}
+}
+
+func TestFailedWriteDropsTheMessagesThatWaitForIt(t *testing.T) {
+	for err, want := range map[error]int{nil: 1, io.ErrShortWrite: 0} {
+		g := newGroup("abc")
+		g.self.Durable, g.dirty = true, true
+		g.send("b", g.hello())
+		g.Take()
+		g.Wrote(err)
+		if _, messages := g.Take(); len(messages) != want {
+			t.Errorf("error %v: %d messages leave", err, len(messages))
 		}
 	}
 }
