@@ -223,6 +223,18 @@ func TestOpenChecksEveryPadByte(t *testing.T) {
 	}
 }
 
+func TestFlippedVersionDoesNotShortenAPartialBlock(t *testing.T) {
+	k := testRing(t, filledKey('k', 16))
+	b, err := k.Primary().SealOld(nil, Unpadded, []byte("this ends like padding\x01"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b[0] = Padded
+	if got, _, err := k.Open(b, nil); err == nil {
+		t.Errorf("opened as %q", got)
+	}
+}
+
 func TestOpenRefusesAuthenticatedNothing(t *testing.T) {
 	k := testRing(t, filledKey('k', 16))
 	for _, version := range []uint8{Padded, Unpadded} {

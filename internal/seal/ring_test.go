@@ -73,3 +73,11 @@ func TestKeyringRotatesWhileInUse(t *testing.T) {
 	stop.Store(1)
 	readers.Wait()
 }
+
+func TestRingRefusesTwoKeysWithOneID(t *testing.T) {
+	key, twin := []byte("0000000000097687"), []byte("0000000000128510")
+	k := testRing(t, key)
+	if k.Add(twin) == nil || k.Set([][]byte{key, twin}) == nil || len(k.Keys()) != 1 {
+		t.Errorf("no error, or the ring has changed: %v", k.IDs())
+	}
+}

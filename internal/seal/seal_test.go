@@ -200,6 +200,24 @@ func TestWhatCountsAsFresh(t *testing.T) {
 	want("the own clock was set", at(101, 9999), send(at(101, 0)), Fresh)
 	want("this node was suspended", at(102, 600), send(at(702, 0)), Fresh)
 
+	reset()
+	before, proof := send(at(-2, 0)), send(at(10, 0))
+	prove(at(10, 0), proof)
+	want("from before the restart, in a proven session", at(10, 0), before, Replay)
+	want("the proof again", at(10, 0), proof, Replay)
+	h = send(at(11, 0))
+	prove(at(100, 0), send(at(11, 0)))
+	want("held for a proof after the sender was suspended", at(100, 0), h, Fresh)
+
+	reset()
+	prove(at(100, 0), send(at(100, -2*keepTime)))
+	want("proven once, with a clock far behind", at(200, 0), send(at(200, -2*keepTime)), Fresh)
+
+	reset()
+	prove(at(100, 0), send(at(100, 2*keepTime)))
+	other = new(Sender).Next(at(later, 0), new(Key), false)
+	want("a newcomer, after a sender with a clock far ahead has gone", at(later, 0), &other, Fresh)
+
 	for _, skew := range []int64{MaxAge + 1, -MaxAge - 1, 3 * 3600, -3 * 3600} {
 		reset()
 		old, h := send(at(100, skew)), send(at(200, skew))
@@ -221,6 +239,19 @@ func TestSessionsAreBounded(t *testing.T) {
 		h := new(Sender).Next(at(uptime, 0), new(Key), false)
 		if s.Judge(at(uptime, 0), &h) != Fresh || s.Len() > s.Max {
 			t.Fatalf("refused, or too many sessions: %d", s.Len())
+		}
+	}
+}
+
+func TestSilentSessionsAreEvictedFirst(t *testing.T) {
+	s := Sessions{Max: 4}
+	var member Sender
+	for uptime := range int64(200) {
+		now := at(uptime, 0)
+		for _, sender := range []*Sender{&member, new(Sender), &member} {
+			if h := sender.Next(now, new(Key), false); s.Judge(now, &h) != Fresh {
+				t.Fatalf("a new packet is refused after %d s", uptime)
+			}
 		}
 	}
 }

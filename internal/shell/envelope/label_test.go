@@ -10,9 +10,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A proxy in front of the node may remove the label with which a message was
-// authenticated.
-func TestSkipInboundLabelCheckAcceptsWhatWasCutOff(t *testing.T) {
+// behindProxy returns a Codec with a key, the label blue and SkipInboundLabelCheck.
+func behindProxy(t *testing.T) (*Codec, *seal.Ring) {
+	t.Helper()
 	ring := new(seal.Ring)
 	if err := ring.Add(make([]byte, 16)); err != nil {
 		t.Fatal(err)
@@ -23,6 +23,13 @@ func TestSkipInboundLabelCheckAcceptsWhatWasCutOff(t *testing.T) {
 		Outgoing:    func() Outgoing { return Outgoing{Keys: ring, Encrypt: true, Version: seal.Unpadded} },
 		Compression: func() string { return "" },
 	}, "a", "blue", meter.New(nil))
+	return c, ring
+}
+
+// A proxy in front of the node may remove the label with which a message was
+// authenticated.
+func TestSkipInboundLabelCheckAcceptsWhatWasCutOff(t *testing.T) {
+	c, ring := behindProxy(t)
 	msg := []byte{byte(wire.TypeUser), 1, 2, 3}
 	for _, carried := range []string{"", "blue"} {
 		dialer, listener := c.Frames(true), c.Frames(false)

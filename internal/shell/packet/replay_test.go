@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -105,6 +106,135 @@ func TestOnlyANewProofCounts(t *testing.T) {
 			t.Error("two copies of the packet have waited, and not exactly one was used")
 		}
 	})
+}
+
+func TestProofReleasesOnlyThePacketsOfItsSender(t *testing.T) {
+	sink := metertest.NewSink(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := nodetest.NewWiretap(t, "b", sink, func(c *memberlist.Config) {
+			nodetest.Required(c)
+			c.EnableCompression = true
+			c.Name = strings.Repeat("b", 100) // its challenges would shrink if they were compressed
+		})
+		nodetest.PartOf[envelope.Codec](b.Memberlist).Sealer.Shift(time.Hour)
+		var proofs [][]byte
+		for _, name := range []string{"a", "c"} {
+			sender := nodetest.NewWiretap(t, name, sink, nodetest.Required)
+			challenge := b.Receives(sealAs(sender.Memberlist, swim.SealNew, "", userMessage(name)))[0].Buf
+			proofs = append(proofs, sender.Receives(challenge)[0].Buf)
+		}
+		for i, proof := range proofs {
+			b.Receives(proof)
+			if n := b.Messages(); n != 1 {
+				t.Errorf("proof %d has released %d messages", i, n)
+			}
+		}
+		if held, size := nodetest.PartOf[packet.Reader](b.Memberlist).Held(); held != 0 || size != 0 {
+			t.Errorf("%d packets with %d bytes still wait", held, size)
+		}
+	})
+}
+
+func TestHeldPacketIsScreenedByItsOwnSource(t *testing.T) {
+	sink := metertest.NewSink(t)
+	synctest.Test(t, func(t *testing.T) {
+		a := nodetest.NewWiretap(t, "a", sink, nodetest.Required)
+		b := nodetest.NewWiretap(t, "b", sink, func(c *memberlist.Config) {
+			nodetest.Required(c)
+			c.CIDRsAllowed, _ = memberlist.ParseCIDRs([]string{"127.0.0.0/8"})
+		})
+		nodetest.PartOf[envelope.Codec](a.Memberlist).Sealer.Shift(time.Hour)
+		alive := sealAs(a.Memberlist, swim.SealNew, "b", nodetest.Friend.Append(nil))
+		from := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1}
+		nodetest.Deliver(b.Memberlist, &memberlist.Packet{Buf: alive, From: from})
+		from.IP = net.IPv4(127, 0, 0, 1) // a NetTransport uses the address again
+		b.Receives(a.Receives(b.Tap.Take()[0].Buf)[0].Buf)
+		nodetest.WantReasons(t, sink, "address")
+	})
+}
+
+func TestLostOrMisdirectedChallengeIsRepeated(t *testing.T) {
+	sink := metertest.NewSink(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := nodetest.NewWiretap(t, "b", sink, nodetest.Required)
+		late := sealAs(b.Memberlist, swim.SealNew, "b", userMessage("m"))
+		time.Sleep(time.Minute)
+		for range 2 {
+			for _, from := range []net.Addr{nodetest.MockAddr(1), nodetest.MockAddr(2)} {
+				nodetest.Deliver(b.Memberlist, &memberlist.Packet{Buf: bytes.Clone(late), From: from})
+				if sent := b.Tap.Take(); len(sent) != 1 {
+					t.Errorf("%d challenges to %v", len(sent), from)
+				}
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
+
+func TestAnswersToARecording(t *testing.T) {
+	sink := metertest.NewSink(t)
+	ping := nodetest.PingPacket("b", 1).Buf
+	beforeDeath := func(node, from string) []byte {
+		return wire.AppendCompound(nil, [][]byte{ping, wire.Dead{Node: []byte(node), From: []byte(from)}.Append(nil)})
+	}
+	for name, tc := range map[string]struct {
+		msg     []byte
+		answers int // acks, and one challenge
+		dropped []string
+	}{
+		"many pings":            {wire.AppendCompound(nil, slices.Repeat([][]byte{ping}, 10)), 4 + 1, nil},
+		"the sender leaves":     {beforeDeath("friend", "friend"), 1, nil},
+		"the sender is accused": {beforeDeath("friend", "c"), 1 + 1, nil},
+		"cut ping":              {ping[:len(ping)-1], 1, []string{"malformed"}},
+		"cut challenge":         {[]byte{byte(wire.TypeChallenge)}, 0, []string{"malformed"}},
+		"cut proof":             {[]byte{byte(wire.TypeProof)}, 0, []string{"replay"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := nodetest.NewWiretap(t, "b", sink, nodetest.Required)
+			recorded := sealAs(b.Memberlist, swim.SealNew, "b", tc.msg)
+			time.Sleep(time.Minute)
+			sink.Forget()
+			if sent := b.Receives(recorded); len(sent) != tc.answers || !slices.Equal(sink.Reasons(), tc.dropped) {
+				t.Errorf("%s: %d answers, dropped as %q", name, len(sent), sink.Reasons())
+			}
+		})
+	}
+}
+
+func TestDoubtfulUpdatesCountOnlyWithIdentitiesAndVersion2(t *testing.T) {
+	sink := metertest.NewSink(t)
+	own, friend := &memberlist.Identity{Key: nodetest.OwnKey(1)}, &memberlist.Identity{Key: nodetest.OwnKey(2)}
+	const high = 1 << 20 // above the first incarnation, which comes from the clock
+	suspect := wire.Suspect{Incarnation: high, Node: []byte("b"), From: []byte("friend")}.Append(nil)
+	dead := wire.Dead{Incarnation: high, Node: []byte("b"), From: []byte("friend")}.Append(nil)
+	for name, tc := range map[string]struct {
+		msg      []byte
+		about    string
+		identity *memberlist.Identity
+		sealing  swim.Sealing
+		used     bool
+	}{
+		"suspect":     {suspect, "b", own, swim.SealNew, true},
+		"dead":        {dead, "b", own, swim.SealNew, true},
+		"refutation":  {nodetest.SignedRecord("friend", 2, friend).Append(nil), "friend", own, swim.SealNew, true},
+		"version 1":   {suspect, "b", own, swim.SealOld, false},
+		"no identity": {suspect, "b", nil, swim.SealNew, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := nodetest.NewWiretap(t, "b", sink, func(c *memberlist.Config) {
+				nodetest.Required(c)
+				c.Identity = tc.identity
+			})
+			recorded := sealAs(b.Memberlist, tc.sealing, "b", tc.msg)
+			b.Receives(sealAs(b.Memberlist, swim.SealNew, "b", nodetest.SignedRecord("friend", 1, friend).Append(nil)))
+			time.Sleep(time.Minute)
+			before := nodetest.IncarnationInTable(b.Memberlist, tc.about)
+			b.Receives(recorded)
+			if after := nodetest.IncarnationInTable(b.Memberlist, tc.about); (after > before) != tc.used {
+				t.Errorf("%s: the incarnation went from %d to %d", name, before, after)
+			}
+		})
+	}
 }
 
 // sealAs returns msg as a packet of m for the named node.
