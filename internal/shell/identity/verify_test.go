@@ -1,6 +1,7 @@
 package identity_test
 
 import (
+	"crypto/ed25519"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -15,6 +16,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/identity"
 	"github.com/swimguard/memberlist/internal/shell/packet"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -95,4 +97,118 @@ func TestForgedSessionsAndAFloodOfSignaturesBuryNobody(t *testing.T) {
 			})
 		})
 	}
+}
+
+// startWithFriend starts the node "self", which requires certificates and knows "friend" with OwnKey(2) at incarnation 1.
+func startWithFriend(t *testing.T) (*memberlist.Memberlist, *metertest.Sink) {
+	sink := metertest.NewSink(t)
+	c, _ := nodetest.TapConfig("self")
+	c.Identity = nodetest.CertifiedIdentity(t, "self", nodetest.OwnKey(1))
+	c.MetricLabels = []metrics.Label{sink.Label}
+	m := nodetest.Start(t, c)
+	receive(m, nodetest.SignedRecord("friend", 1, nodetest.CertifiedIdentity(t, "friend", nodetest.OwnKey(2))).Append(nil))
+	synctest.Wait()
+	return m, sink
+}
+
+func TestLeaveCountsOnlyWithACheckedSignature(t *testing.T) {
+	signedBy := func(key byte, incarnation uint32) []byte {
+		signature := ed25519.Sign(nodetest.OwnKey(key), wire.LeaveStatement(nil, []byte("friend"), incarnation, 0))
+		return wire.Credential{Key: nodetest.PublicKeyOf(nodetest.OwnKey(2)), Signature: signature}.LeaveSig()
+	}
+	for name, tt := range map[string]struct {
+		sig           []byte
+		flood, counts bool
+		dropped       []string
+	}{
+		"right":               {sig: signedBy(2, 1), counts: true},
+		"another key":         {sig: signedBy(3, 1), dropped: []string{reason.Signature.String()}},
+		"another incarnation": {sig: signedBy(2, 0), dropped: []string{reason.Signature.String()}},
+		"too short":           {sig: signedBy(2, 1)[1:]},
+		"beyond the limit":    {sig: signedBy(3, 1), flood: true, dropped: []string{reason.TooManySignatures.String()}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m, sink := startWithFriend(t)
+				if tt.flood {
+					nodetest.PartOf[identity.Identity](m).UseUpChecks()
+				}
+				receive(m, wire.Dead{Node: []byte("friend"), From: []byte("friend"), Incarnation: 1, Sig: tt.sig}.Append(nil))
+				synctest.Wait()
+				if gone := nodetest.Find(m, "friend") == nil; gone != tt.counts {
+					t.Errorf("the member is gone: %v", gone)
+				}
+				nodetest.WantReasons(t, sink, tt.dropped...)
+			})
+		})
+	}
+}
+
+func TestMessagesThatChangeNothingUseUpNoChecks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, sink := startWithFriend(t)
+		id := nodetest.PartOf[identity.Identity](m)
+		id.UseUpChecks()
+		old := nodetest.SignedRecord("friend", 1, &memberlist.Identity{Key: nodetest.OwnKey(2)})
+		shown, _ := wire.CredentialOf(old.Vsn)
+		id.CheckGossip(&old)
+		id.CheckGossip(&wire.Alive{Node: []byte("unsigned")})
+		id.CheckLeave(&wire.Dead{Node: []byte("stranger"), Sig: shown.LeaveSig()})
+		id.CheckLeave(&wire.Dead{Node: old.Node, Incarnation: 0, Sig: shown.LeaveSig()})
+		nodetest.WantReasons(t, sink)
+		if ok, _ := id.CheckAnswer(&swim.Message{Ack: wire.Ack{Alive: old.Append(nil)[1:]}}); ok {
+			t.Error("an answer passes although the node has not asked")
+		}
+	})
+}
+
+func TestTableBringsNoUncheckedSignature(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, _ := startWithFriend(t)
+		id := nodetest.PartOf[identity.Identity](m)
+		id.UseUpChecks()
+		forged := nodetest.StateOf(nodetest.SignedRecord("friend", 2, &memberlist.Identity{Key: nodetest.OwnKey(2)}))
+		forged.Meta = []byte("forged")
+		kept := id.CheckStates(core.Origin{}, []wire.NodeState{forged}, true, false)
+		if shown, _ := wire.CredentialOf(kept[0].Vsn); shown.Signature != nil {
+			t.Error("the protocol gets the signature")
+		}
+	})
+}
+
+func TestMalformedRecordIsRefusedAlthoughItIsSigned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, _ := startWithFriend(t)
+		vsn := wire.Credential{}.Into(nodetest.Friend.Vsn)
+		for name, tt := range map[string]struct {
+			record wire.Alive
+			extra  []byte // behind the credential
+		}{
+			"port 0":            {record: wire.Alive{Node: []byte("friend")}},
+			"long metadata":     {record: wire.Alive{Port: 1, Meta: make([]byte, swim.MaxMeta+1)}},
+			"a long name":       {record: wire.Alive{Port: 1, Node: make([]byte, swim.MaxNameLen+1)}},
+			"a long credential": {record: wire.Alive{Port: 1}, extra: []byte{0}},
+		} {
+			a := &tt.record
+			a.Vsn = vsn
+			shown := wire.Credential{Key: nodetest.PublicKeyOf(nodetest.OwnKey(3))}
+			shown.Signature = ed25519.Sign(nodetest.OwnKey(3), wire.AliveStatement(nil, a, shown))
+			a.Vsn = append(shown.Into(vsn), tt.extra...)
+			if nodetest.PartOf[identity.Identity](m).CheckGossip(a) {
+				t.Errorf("a record with %s passes", name)
+			}
+		}
+	})
+}
+
+// The certificates decide which of two nodes keeps a name.
+func TestRivalForTheOwnNameKeepsItsCertificate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, _ := startWithFriend(t)
+		rival := nodetest.SignedRecord("self", 1, nodetest.CertifiedIdentity(t, "self", nodetest.OwnKey(3)))
+		passes := nodetest.PartOf[identity.Identity](m).CheckGossip(&rival)
+		if shown, _ := wire.CredentialOf(rival.Vsn); !passes || shown.Certificate == nil {
+			t.Errorf("passes %v with %+v", passes, shown)
+		}
+	})
 }

@@ -1,6 +1,9 @@
 package core
 
 import (
+	"bytes"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -98,5 +101,60 @@ func TestUnsetClockAllowsNoHighIncarnationWithoutAKey(t *testing.T) {
 	v.hear(memberNumber(1, uint32(rightClock.Unix()), ""))
 	if fx := v.effects(); !v.Member("m1").Gone() || countTraces(fx, swim.TraceIdentity) > 0 {
 		t.Errorf("%+v", fx.Trace)
+	}
+}
+
+func TestLeaveOvertakesARecordAtTheSigner(t *testing.T) {
+	v := keyedPair()
+	v.UpdateMeta(v.now, []byte("last"))
+	s := v.Unsigned()
+	v.Leave(v.now)
+	v.effects()
+	s.Signature = make([]byte, wire.SignatureLen)
+	v.Signed(v.now, s)
+	if !v.effects().Sign {
+		t.Error("the leave message is not signed next")
+	}
+	if bytes.Contains(v.appendSelf(nil), []byte("last")) {
+		t.Error("the node announces a record after Leave")
+	}
+}
+
+func TestBoundedNumberOfMembersGetTheNextSignedRecordOnce(t *testing.T) {
+	v := keyedPair()
+	v.UpdateMeta(v.now, []byte("first"))
+	for i := range 2 * maxWaiting {
+		a := memberNumber(2+i, 1, "")
+		v.hear(a)
+		v.tellSelf(v.table.Find(a.Node))
+		v.tellSelf(v.table.Find(a.Node))
+	}
+	v.effects()
+	v.signedRecord()
+	if told := strings.Fields(v.recipients()); len(slices.Compact(told)) != maxWaiting {
+		t.Errorf("sent to %v", told)
+	}
+	v.UpdateMeta(v.now, []byte("second"))
+	v.signedRecord()
+	if told := v.recipients(); told != "" {
+		t.Errorf("sent again to %s", told)
+	}
+}
+
+func TestTableShowsTheLastSignedRecordUntilTheNodeLeaves(t *testing.T) {
+	v := keyedPair()
+	tombstone := swim.Entry{Node: &swim.Record{Node: swim.Node{Name: "forgotten", State: swim.Left}}}
+	sent := func() *swim.Record {
+		entries := []swim.Entry{{Node: v.self.Record(), Incarnation: v.incarnation}, tombstone}
+		v.Credentials(entries)
+		return entries[0].Node
+	}
+	v.UpdateMeta(v.now, []byte("unsigned"))
+	if meta := sent().Meta; len(meta) > 0 {
+		t.Errorf("the metadata are %q", meta)
+	}
+	v.Leave(v.now)
+	if state := sent().State; state != swim.Left {
+		t.Errorf("the node is %v", state)
 	}
 }
