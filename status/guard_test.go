@@ -1,12 +1,61 @@
 package status
 
 import (
+	"context"
+	"fmt"
+	"net"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 )
 
 func TestEmptyTokenAuthorizesNobody(t *testing.T) {
 	if new(Server).hasToken(&http.Request{Header: http.Header{"Authorization": {"Bearer "}}}) {
 		t.Error("accepted")
+	}
+}
+
+// serve answers a request that passes the guard with its path, and whether the client counts as a guest.
+func serve(o Options, r *http.Request) *httptest.ResponseRecorder {
+	s := &Server{o: o, mux: http.NewServeMux()}
+	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, "%s, guest: %v", r.URL.Path, r.Context().Value(guestKey{}) != nil)
+	})
+	w := httptest.NewRecorder()
+	s.ServeHTTP(w, r)
+	return w
+}
+
+func TestBrowsersAreToldToConfineThePage(t *testing.T) {
+	got := serve(Options{}, httptest.NewRequest("GET", "http://localhost/", nil)).Header()
+	for _, tt := range []struct{ header, has string }{
+		{"Content-Security-Policy", "default-src 'self'"},
+		{"Content-Security-Policy", "frame-ancestors 'none'"},
+		{"X-Content-Type-Options", "nosniff"},
+		{"Referrer-Policy", "same-origin"},
+	} {
+		if !strings.Contains(got.Get(tt.header), tt.has) {
+			t.Errorf("%s lacks %s", tt.header, tt.has)
+		}
+	}
+}
+
+func TestPageReadsEverythingBehindAProxyThatChangesTheHost(t *testing.T) {
+	r := httptest.NewRequest("GET", "http://backend.example/v1/events", nil)
+	r.Header.Set("Origin", "https://proxy.example")
+	r.Header.Set("Sec-Fetch-Site", "same-origin")
+	if got := serve(Options{Hosts: []string{"*"}}, r).Body.String(); got != "/v1/events, guest: false" {
+		t.Error(got)
+	}
+}
+
+// A middleware may take RemoteAddr from a header, so the client can choose both that and the Host.
+func TestRequestToAnOutsideAddressNeedsTheTokenWhateverItClaims(t *testing.T) {
+	ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1)})
+	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/v1/info", nil)
+	r.RemoteAddr = "127.0.0.1:1"
+	if w := serve(Options{Token: "secret"}, r); w.Code != http.StatusUnauthorized {
+		t.Error(w.Code, w.Body)
 	}
 }

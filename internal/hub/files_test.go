@@ -37,6 +37,7 @@ func TestFilesLoadOrNameTheCause(t *testing.T) {
 		"Windows":             {windows(cert), windows(key), windows(ca) + windows(ca), ""},
 		"comments":            {"subject=a\n" + cert, parameters + key, ca + "# the end", ""},
 		"indented":            {cert, key, strings.ReplaceAll(ca, "\n", "\n  "), ""},
+		"with a header":       {cert, key, strings.Replace(ca, "\n", "\nComment: ours\n\n", 1), ""},
 		"empty bundle":        {cert, key, "", "ca.crt has no PEM block"},
 		"zeros":               {cert, key, ca + "\x00\x00", "ca.crt: the file is no text"},
 		"half a bundle":       {cert, key, ca + ca[:100], "ca.crt has a PEM block that is cut off"},
@@ -81,6 +82,8 @@ func TestSettingsThatConflictWithFilesAreRefused(t *testing.T) {
 		says  string
 	}{
 		{hub.Files{}, nil, "Config.TLS is nil"},
+		{hub.Files{}, &tls.Config{RootCAs: authority.Pool, GetCertificate: renewing.GetCertificate}, "server and client"},
+		{hub.Files{}, &tls.Config{RootCAs: authority.Pool, GetClientCertificate: renewing.GetClientCertificate}, "server and client"},
 		{hub.Files{Key: f.Key, CA: f.CA}, nil, "CertFile is empty"},
 		{hub.Files{Cert: f.Cert, CA: f.CA}, nil, "KeyFile is empty"},
 		{hub.Files{Cert: f.Cert, Key: f.Key}, nil, "CAFile is empty"},

@@ -161,3 +161,60 @@ func TestOnlyARemoteAlertAboutTheCertificateBlamesIt(t *testing.T) {
 		}
 	}
 }
+
+func TestEachWayToVerifyAdmitsOnlyMembers(t *testing.T) {
+	root := issuer{}.issue(t, "root", nil, time.Hour)
+	middle := root.issue(t, "middle", nil, time.Hour)
+	leaf := middle.issue(t, "leaf", nil, time.Hour).cert
+	ours, others := x509.NewCertPool(), x509.NewCertPool()
+	ours.AddCert(root.cert)
+	others.AddCert(issuer{}.issue(t, "other", nil, time.Hour).cert)
+	accept := func(tls.ConnectionState) error { return nil }
+	acceptRaw := func([][]byte, [][]*x509.Certificate) error { return nil }
+	countChains := func(peer tls.ConnectionState) error { return fmt.Errorf("%d chains", len(peer.VerifiedChains)) }
+	early := func() time.Time { return leaf.NotBefore.Add(-time.Second) }
+	late := func() time.Time { return leaf.NotAfter.Add(time.Second) }
+	for name, tt := range map[string]struct {
+		conf *tls.Config
+		says string
+	}{
+		"only ClientCAs":        {&tls.Config{ClientCAs: ours}, "<nil>"},
+		"at most TLS 1.3":       {&tls.Config{RootCAs: ours, MaxVersion: tls.VersionTLS13}, "<nil>"},
+		"name only in the leaf": {&tls.Config{RootCAs: ours, ServerName: leaf.DNSNames[0]}, "<nil>"},
+		"foreign, callback":     {&tls.Config{RootCAs: others, VerifyConnection: accept}, "not trusted"},
+		"foreign, raw callback": {&tls.Config{RootCAs: others, VerifyPeerCertificate: acceptRaw}, "not trusted"},
+		"only a callback":       {&tls.Config{InsecureSkipVerify: true, VerifyConnection: accept}, "<nil>"},
+		"not valid yet":         {&tls.Config{InsecureSkipVerify: true, VerifyConnection: accept, Time: early}, "it is valid from"},
+		"expired":               {&tls.Config{InsecureSkipVerify: true, VerifyConnection: accept, Time: late}, "it is valid from"},
+		"chains of HTTPS":       {&tls.Config{InsecureSkipVerify: true, VerifyConnection: countChains}, "0 chains"},
+	} {
+		tt.conf.Certificates = make([]tls.Certificate, 1)
+		trust, err := NewTrust(tt.conf, nil)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		peer := tls.ConnectionState{
+			Version:            tls.VersionTLS13,
+			NegotiatedProtocol: Protocol,
+			PeerCertificates:   []*x509.Certificate{leaf, middle.cert},
+			VerifiedChains:     [][]*x509.Certificate{{leaf}}, // by an HTTPS server on the same port
+		}
+		if _, err := trust.check("", peer, x509.ExtKeyUsageClientAuth); !strings.Contains(fmt.Sprint(err), tt.says) {
+			t.Errorf("%s: got %v, want %s", name, err, tt.says)
+		}
+	}
+}
+
+func TestOldTLSAndOtherProtocolsAreRefused(t *testing.T) {
+	for version, protocol := range map[uint16]string{tls.VersionTLS12: Protocol, tls.VersionTLS13: "h2"} {
+		peer := tls.ConnectionState{Version: version, NegotiatedProtocol: protocol}
+		if _, err := new(Trust).check("", peer, x509.ExtKeyUsageClientAuth); !strings.Contains(fmt.Sprint(err), "does not speak") {
+			t.Errorf("%s with %s: %v", tls.VersionName(version), protocol, err)
+		}
+	}
+}
+
+func TestCertificateNeedsNoParsedLeaf(t *testing.T) {
+	trust := &Trust{conf: &tls.Config{Certificates: make([]tls.Certificate, 1), Time: time.Now}}
+	trust.warnIfEnding(logs.New(nil, nil, t.Output())) // must not panic
+}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
 // SR50: a limit on the size of files makes writes end in the middle, as a full disk does.
@@ -41,4 +43,51 @@ func TestNotesDoNotWaitForFlush(t *testing.T) {
 	must(t, err)
 	defer pipe.Close()
 	f.Alive("b", "10.0.0.2:1")
+}
+
+func TestSnapshotOpensOnAReadOnlyDiskAndIsWrittenLater(t *testing.T) {
+	testkit.OnOwnDisk(t, func(disk testkit.Disk) {
+		t.Chdir(disk.Dir)
+		must(t, os.WriteFile("old", []byte("alive: a 10.0.0.1:1\n"), fileMode))
+		for path, members := range map[string]int{"old": 1, "missing": 0} {
+			disk.MakeReadOnly()
+			f, _, err := Open(path, 1, false)
+			must(t, err)
+			if !f.MayBeStale() || len(f.State().Alive) != members {
+				t.Errorf("%s: may be stale: %v; %v", path, f.MayBeStale(), f.State())
+			}
+			f.Alive("b", "10.0.0.2:1")
+			if _, err := f.Flush(); !errors.Is(err, syscall.EROFS) {
+				t.Errorf("%s: Flush returned %v", path, err)
+			}
+			disk.MakeWritable()
+			flush(t, f)
+		}
+	})
+}
+
+func TestEachFlushAppendsAndSyncs(t *testing.T) {
+	got := testkit.DiskCalls(t, func(dir string) error {
+		f, _, err := Open(dir+"/snapshot", 1, false)
+		must(t, err)
+		for _, name := range []string{"a", "b"} {
+			f.Alive(name, "10.0.0.1:1")
+			flush(t, f)
+		}
+		return nil
+	})
+	const appended = "write dir/snapshot, fsync dir/snapshot"
+	if want := appended + ", " + appended; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestPathOfAPipeOrAFolderIsRefused(t *testing.T) {
+	t.Chdir(t.TempDir())
+	must(t, syscall.Mkfifo("pipe", fileMode))
+	for path, says := range map[string]string{"pipe": "not a regular file", ".": "is a directory"} {
+		if _, _, err := Open(path, 1, false); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("got %v, want %q", err, says)
+		}
+	}
 }

@@ -176,3 +176,43 @@ func TestForeignFileIsNotOverwrittenWithoutACopy(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedSnapshotIsRepairedEvenWithoutACopy(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "snapshot")
+	must(t, os.WriteFile(path, []byte("alive: a 10.0.0.1:1\ndamage\n"), fileMode))
+	must(t, os.MkdirAll(filepath.Join(path+".bad", "in the way"), 0o700))
+	f, _, err := Open(path, 1, false)
+	must(t, err)
+	flush(t, f)
+}
+
+func TestCompactionKeepsTheState(t *testing.T) {
+	f := open(t, strings.Repeat("clock: 1\n", 100), false)
+	f.Alive("a", "10.0.0.1:1")
+	if written, err := f.Flush(); written != Rewritten {
+		t.Errorf("%v, %v", written, err)
+	}
+	checkOnDisk(t, f)
+}
+
+func TestAfterALeaveOnlyANodeThatRejoinsKeepsItsMembersAndQueryClock(t *testing.T) {
+	for rejoin, want := range map[bool]string{false: "map[] 0", true: "map[a:10.0.0.1:1] 7"} {
+		f := open(t, "alive: a 10.0.0.1:1\n", rejoin)
+		f.Leave()
+		f.Gone("a", true)
+		f.Alive("b", "10.0.0.2:1")
+		f.SetClocks(message.Times{Query: 7})
+		flush(t, f)
+		if got := fmt.Sprint(f.State().Alive, f.State().Clocks.Query); got != want {
+			t.Errorf("rejoin %v: got %s, want %s", rejoin, got, want)
+		}
+	}
+}
+
+func TestNewMemberAsksForAFlush(t *testing.T) {
+	f := open(t, "", false)
+	f.Alive("a", "10.0.0.1:1")
+	if len(f.Changed()) == 0 {
+		t.Error("Changed is empty")
+	}
+}

@@ -1,6 +1,9 @@
 package disk
 
 import (
+	"errors"
+	"os"
+	"syscall"
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
@@ -18,5 +21,38 @@ func TestVoteIsOnTheDiskWhenWriteReturns(t *testing.T) {
 	})
 	if want := "write dir/view.new, fsync dir/view.new, rename dir/view, fsync dir"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestFullOrReadOnlyDiskIsReportedAndKeepsTheOldState(t *testing.T) {
+	testkit.OnOwnDisk(t, func(disk testkit.Disk) {
+		d := &Dir{Path: disk.Dir + "/view"}
+		must(t, os.WriteFile(d.Path, []byte("old"), 0o600))
+		disk.Fill()
+		if err := d.Write(&wire.File{Name: "new"}); !errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("full: %v", err)
+		}
+		if got, err := os.ReadFile(d.Path); string(got) != "old" {
+			t.Errorf("the old state is lost: %v", err)
+		}
+		disk.MakeReadOnly()
+		if _, err := Open(disk.Dir + "/new"); !errors.Is(err, syscall.EROFS) {
+			t.Errorf("a new folder: %v", err)
+		}
+	})
+}
+
+func TestFailedRenameFailsWrite(t *testing.T) {
+	d := &Dir{Path: t.TempDir() + "/view"}
+	must(t, os.Mkdir(d.Path, 0o700))
+	if err := d.Write(&wire.File{Name: "a"}); err == nil {
+		t.Error("the state counts as stored")
 	}
 }
