@@ -50,6 +50,16 @@ func TestPageReadsEverythingBehindAProxyThatChangesTheHost(t *testing.T) {
 	}
 }
 
+func TestOnlyAMountedPrefixIsRemovedAndTheCallerKeepsItsPath(t *testing.T) {
+	for pattern, path := range map[string]string{"/m/": "/m/metrics", "GET /metrics": "/metrics"} {
+		r := httptest.NewRequest("GET", path, nil)
+		r.Pattern = pattern
+		if got := belowMount(r).URL.Path; got != "/metrics" || r.URL.Path != path {
+			t.Errorf("%s: the server sees %s, and its caller %s", pattern, got, r.URL.Path)
+		}
+	}
+}
+
 // A middleware may take RemoteAddr from a header, so the client can choose both that and the Host.
 func TestRequestToAnOutsideAddressNeedsTheTokenWhateverItClaims(t *testing.T) {
 	ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1)})

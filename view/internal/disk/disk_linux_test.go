@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 	"os"
+	"runtime"
 	"syscall"
 	"testing"
 
@@ -54,5 +55,25 @@ func TestFailedRenameFailsWrite(t *testing.T) {
 	must(t, os.Mkdir(d.Path, 0o700))
 	if err := d.Write(&wire.File{Name: "a"}); err == nil {
 		t.Error("the state counts as stored")
+	}
+}
+
+// The error for damage advises deleting the file, which would lose a good vote.
+func TestMissingPermissionIsNotCalledDamage(t *testing.T) {
+	t.Chdir(t.TempDir())
+	d := &Dir{Path: "view"}
+	must(t, d.Write(&wire.File{Name: "a"}))
+	must(t, os.Chmod(d.Path, 0))
+	must(t, os.Chmod(".", 0o555))
+	defer os.Chmod(".", 0o700)
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	syscall.Setfsuid(65534) // so that the permissions bind root too
+	defer syscall.Setfsuid(os.Geteuid())
+	if _, err := d.Read("a"); !errors.Is(err, os.ErrPermission) {
+		t.Errorf("reading: %v", err)
+	}
+	if err := d.Write(&wire.File{Name: "a"}); !errors.Is(err, os.ErrPermission) {
+		t.Errorf("writing: %v", err)
 	}
 }
