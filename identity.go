@@ -171,5 +171,6 @@ func createIdentityFile(path string) error {
 	if err := errors.Join(pem.Encode(f, &pem.Block{Type: "PRIVATE KEY", Bytes: der}), f.Sync(), f.Close()); err != nil {
 		return err
 	}
+	defer safefile.SyncName(path)
 	return safefile.MoveUnlessExists(f.Name(), path)
 }

@@ -11,12 +11,12 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-func TestNewIdentityIsSyncedUnderItsTemporaryName(t *testing.T) {
+func TestNewIdentityIsOnTheDiskWithItsName(t *testing.T) {
 	got := testkit.DiskCalls(t, func(dir string) error {
 		_, err := memberlist.IdentityFile(dir + "/key")
 		return err
 	})
-	if want := `^(write dir/identity\.\d+, )+fsync dir/identity\.\d+`; !regexp.MustCompile(want).MatchString(got) {
+	if want := `^(write dir/identity\.\d+, )+fsync dir/identity\.\d+, .*fsync dir$`; !regexp.MustCompile(want).MatchString(got) {
 		t.Errorf("got %q, want %s", got, want)
 	}
 }

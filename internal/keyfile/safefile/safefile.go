@@ -44,10 +44,7 @@ func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 		}
 		return err
 	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		dir.Sync() // not every system can
-		dir.Close()
-	}
+	SyncName(path)
 	return nil
 }
 
