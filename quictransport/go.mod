@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/quic-go/quic-go v0.67.0
-	github.com/swimguard/memberlist v0.0.0-20270102105621-cd15fcbae601
+	github.com/swimguard/memberlist v0.0.0-20270102114509-6d746ed0bc01
 )
 
 require (
