@@ -70,3 +70,10 @@ func (s *Sender) SendMissed(to swim.Endpoint, msgs [][]byte) {
 
 // Room returns how many bytes of messages fit into a packet.
 func (s *Sender) Room() int { return s.settings.Room() }
+
+// OldestHeld returns the place of the oldest body that waits for a proof.
+func (r *Reader) OldestHeld() *[]byte {
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	return &r.guard.held[0].body
+}

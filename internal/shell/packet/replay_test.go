@@ -147,7 +147,7 @@ func TestHeldPacketIsScreenedByItsOwnSource(t *testing.T) {
 		alive := sealAs(a.Memberlist, swim.SealNew, "b", nodetest.Friend.Append(nil))
 		from := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1}
 		nodetest.Deliver(b.Memberlist, &memberlist.Packet{Buf: alive, From: from})
-		from.IP = net.IPv4(127, 0, 0, 1) // a NetTransport uses the address again
+		copy(from.IP, net.IPv4(127, 0, 0, 1)) // a NetTransport uses the address again
 		b.Receives(a.Receives(b.Tap.Take()[0].Buf)[0].Buf)
 		nodetest.WantReasons(t, sink, "address")
 	})
@@ -360,4 +360,20 @@ func BenchmarkSealing(b *testing.B) {
 			})
 		}
 	}
+}
+
+func TestDroppedReplayIsFreed(t *testing.T) {
+	sink := metertest.NewSink(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := nodetest.NewWiretap(t, "b", sink, nodetest.Required)
+		recorded := sealAs(b.Memberlist, swim.SealNew, "b", userMessage("old"))
+		time.Sleep(time.Minute)
+		b.Receives(recorded)
+		body := nodetest.PartOf[packet.Reader](b.Memberlist).OldestHeld()
+		time.Sleep((seal.ProofTime + 1) * time.Second)
+		b.Receives(sealAs(b.Memberlist, swim.SealNew, "b", userMessage("new")))
+		if *body != nil {
+			t.Error("the dropped packet is still in memory")
+		}
+	})
 }

@@ -183,3 +183,13 @@ func TestNodeRefutesALeaveWithItsOwnSignature(t *testing.T) {
 		t.Errorf("the node is %v, and has not refuted", v.self.State())
 	}
 }
+
+func TestSignedLeaveEndsTheCrashCheck(t *testing.T) {
+	v := afterRecords(true, keyedRecord{key: 1})
+	m := v.table.Named("m1")
+	v.startCrashCheck(v.now, m, true)
+	v.handleDead(v.now, &wire.Dead{Node: []byte("m1"), From: []byte("m1"), Incarnation: 1, Sig: v.Shown("m1").LeaveSig()})
+	if m.State() != swim.Left || v.crashChecks.about(m) != nil {
+		t.Errorf("m1 is %v, with %d crash checks", m.State(), len(v.crashChecks.active))
+	}
+}

@@ -496,3 +496,13 @@ func TestCoordinatorNoticesItsLossAtTheNextTick(t *testing.T) {
 		t.Errorf("it expels after %v", limit)
 	}
 }
+
+func TestOutsiderIsInvitedFourTimesALease(t *testing.T) {
+	outcomes(t, asItIs, func(g *group) string {
+		for range 100 {
+			g.co.invite()
+			g.now += testLease / 100
+		}
+		return g.takeRecipients()
+	}, map[string]when{"zzzz": {"it never answers": func(g *group) { g.peers = []string{"z"} }}})
+}

@@ -70,6 +70,9 @@ func TestMissingPermissionIsNotCalledDamage(t *testing.T) {
 	defer runtime.UnlockOSThread()
 	syscall.Setfsuid(65534) // so that the permissions bind root too
 	defer syscall.Setfsuid(os.Geteuid())
+	if _, err := os.ReadFile(d.Path); err == nil {
+		t.Skip("root cannot become another user here")
+	}
 	if _, err := d.Read("a"); !errors.Is(err, os.ErrPermission) {
 		t.Errorf("reading: %v", err)
 	}
