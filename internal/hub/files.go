@@ -56,7 +56,7 @@ func NewTrustWithFiles(paths Files, conf *tls.Config, verify func(string, tls.Co
 }
 
 func (f Files) check(conf *tls.Config) error {
-	const missing = "Config.%s is empty: set CertFile, KeyFile and CAFile together"
+	const missing = "%s is empty: set CertFile, KeyFile and CAFile together"
 	switch {
 	case f.Cert == "":
 		return fmt.Errorf(missing, "CertFile")
@@ -65,9 +65,9 @@ func (f Files) check(conf *tls.Config) error {
 	case f.CA == "":
 		return fmt.Errorf(missing, "CAFile")
 	case len(conf.Certificates) > 0 || conf.GetCertificate != nil || conf.GetClientCertificate != nil:
-		return errors.New("Config.CertFile is set, so Config.TLS must have no Certificates, GetCertificate or GetClientCertificate")
+		return errors.New("CertFile is set, so Config.TLS must have no Certificates, GetCertificate or GetClientCertificate")
 	case conf.RootCAs != nil || conf.ClientCAs != nil:
-		return errors.New("Config.CAFile is set, so Config.TLS must have no RootCAs or ClientCAs")
+		return errors.New("CAFile is set, so Config.TLS must have no RootCAs or ClientCAs")
 	}
 	return nil
 }
