@@ -97,7 +97,7 @@ func New(trust *Trust, dial Dialer) *Hub {
 	h.Running, h.stop = context.WithCancel(context.Background())
 	h.Attach("", logs.New(nil, nil, nil), meter.New(nil))
 	if trust != nil && trust.files != nil {
-		h.Go(h.reloadLoop)
+		go h.reloadLoop() // Shutdown ends it but does not wait, because a read can hang
 	}
 	return h
 }
