@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/quic-go/quic-go v0.67.0
-	github.com/swimguard/memberlist v0.0.0-20270102122924-f17c1180fae9
+	github.com/swimguard/memberlist v0.0.0-20270102125655-334b85994d4d
 )
 
 require (
