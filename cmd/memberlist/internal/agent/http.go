@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/keyfile/safefile"
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
@@ -80,10 +81,11 @@ func loadToken(path string) (string, error) {
 	}
 	token := rand.Text()
 	_, err = fmt.Fprintln(f, token)
-	err = errors.Join(err, f.Close())
+	err = errors.Join(err, f.Sync(), f.Close())
 	if err != nil {
 		os.Remove(path) // an empty file would stop each later start, also when the disk has room again
 	}
+	safefile.SyncName(path)
 	return token, err
 }
 
