@@ -1,10 +1,13 @@
 package stream_test
 
 import (
+	"context"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/shell/envelope"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/metertest"
@@ -28,5 +31,22 @@ func TestRequestWithoutAHandshakeIsRefused(t *testing.T) {
 			t.Errorf("the request was not refused: %v", err)
 		}
 		nodetest.WantReasons(t, sink, "malformed")
+	})
+}
+
+func TestHandshakeWithASilentPeerEndsWithItsContext(t *testing.T) {
+	sink := metertest.NewSink(t)
+	synctest.Test(t, func(t *testing.T) {
+		a := nodetest.NewWiretap(t, "a", sink, nodetest.Required)
+		ours, silent := net.Pipe()
+		defer silent.Close()
+		a.Tap.Dialed = func(memberlist.Address, time.Duration) (net.Conn, error) { return ours, nil }
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		began := time.Now()
+		_, err := streamsOf(a.Memberlist).Connect(ctx, nodetest.EndpointOf(a.Memberlist), swim.SealNew, wire.TypePushPull, time.Minute)
+		if took := time.Since(began); err == nil || took != time.Second {
+			t.Errorf("after %v: %v", took, err)
+		}
 	})
 }

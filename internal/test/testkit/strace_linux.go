@@ -13,30 +13,48 @@ import (
 // system calls that decide what a power cut leaves there, as in "write dir/a, fsync dir/a".
 func DiskCalls(t *testing.T, write func(dir string) error) string {
 	t.Helper()
-	const variable = "TESTKIT_TRACED_DIR"
-	if dir := os.Getenv(variable); dir != "" {
-		if err := write(dir); err != nil {
-			t.Fatal(err)
-		}
-		t.Skip("the parent process checks the calls")
-	}
-	if err := exec.Command("strace", os.Args[0], "-test.list=^$").Run(); err != nil {
-		t.Skip("strace is missing, or cannot run this program:", err)
-	}
 	dir := filepath.Join(t.TempDir(), "dir")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("strace", "-qfy", "-e", "trace=/^(write|fsync|rename.*)$", os.Args[0], "-test.run=^"+t.Name()+"$")
-	cmd.Env = append(os.Environ(), variable+"="+dir)
+	trace := underStrace(t, dir, write, "-y", "-e", "trace=/^(write|fsync|rename.*)$")
+	var calls []string
+	call := regexp.MustCompile(`(write|fsync|rename)\w*\(.*/(dir(?:/[\w.]+)?)[>"]`) // with its last path
+	for _, m := range call.FindAllStringSubmatch(trace, -1) {
+		calls = append(calls, m[1]+" "+m[2])
+	}
+	return strings.Join(calls, ", ")
+}
+
+// WithUnreadableFile runs the test again under strace. There check gets the path of a file
+// with this text, which opens, but whose reads fail with EIO, as on a damaged disk.
+func WithUnreadableFile(t *testing.T, text string, check func(path string) error) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	underStrace(t, path, check, "-P", path, "-e", "inject=read,pread64:error=EIO")
+}
+
+// underStrace runs the test again with these options of strace, calls f(path) there, and returns the output.
+func underStrace(t *testing.T, path string, f func(path string) error, options ...string) string {
+	t.Helper()
+	const variable = "TESTKIT_TRACED_PATH"
+	if path := os.Getenv(variable); path != "" {
+		if err := f(path); err != nil {
+			t.Fatal(err)
+		}
+		t.Skip("the parent process runs the rest")
+	}
+	if err := exec.Command("strace", os.Args[0], "-test.list=^$").Run(); err != nil {
+		t.Skip("strace is missing, or cannot run this program:", err)
+	}
+	cmd := exec.Command("strace", append(options, "-qf", os.Args[0], "-test.run=^"+t.Name()+"$")...)
+	cmd.Env = append(os.Environ(), variable+"="+path)
 	trace, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v:\n%s", err, trace)
 	}
-	var calls []string
-	call := regexp.MustCompile(`(write|fsync|rename)\w*\(.*/(dir(?:/[\w.]+)?)[>"]`) // with its last path
-	for _, m := range call.FindAllStringSubmatch(string(trace), -1) {
-		calls = append(calls, m[1]+" "+m[2])
-	}
-	return strings.Join(calls, ", ")
+	return string(trace)
 }

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"sync"
@@ -90,4 +91,14 @@ func TestPathOfAPipeOrAFolderIsRefused(t *testing.T) {
 			t.Errorf("got %v, want %q", err, says)
 		}
 	}
+}
+
+// Otherwise the next Flush would replace the file with the part that was read.
+func TestSnapshotThatCannotBeReadIsRefused(t *testing.T) {
+	testkit.WithUnreadableFile(t, "alive: a 10.0.0.1:1\n", func(path string) error {
+		if _, _, err := Open(path, 1, false); !errors.Is(err, syscall.EIO) {
+			return fmt.Errorf("Open returned %v", err)
+		}
+		return nil
+	})
 }
