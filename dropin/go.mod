@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.25.0
 
-require github.com/swimguard/memberlist v0.0.0-20270102125655-334b85994d4d
+require github.com/swimguard/memberlist v0.0.0-20270102141847-798208dcd93b
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect
