@@ -97,7 +97,7 @@ func TestOwnersTable(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("needs -runs")
 	}
-	fmt.Print("| members and library | one owner | three owners | a change of members | keys of the fullest member, by the mean |\n|---|--:|--:|--:|--:|\n")
+	fmt.Print("| members and library | one owner | three owners | a change of members | keys of the fullest member, relative to the mean |\n|---|--:|--:|--:|--:|\n")
 	for _, size := range []int{10, 100, 1000} {
 		names := texts("cache-7d9f8b6c54-pod-", size)
 		ckitOne, ckitThree := ckitOf(names).printRow(size)
