@@ -16,7 +16,7 @@ func TestNewIdentityIsOnTheDiskWithItsName(t *testing.T) {
 		_, err := memberlist.IdentityFile(dir + "/key")
 		return err
 	})
-	if want := `^(write dir/identity\.\d+, )+fsync dir/identity\.\d+, .*fsync dir$`; !regexp.MustCompile(want).MatchString(got) {
+	if want := `^(write dir/identity\.\d+, )+fsync dir/identity\.\d+, link dir/key, fsync dir$`; !regexp.MustCompile(want).MatchString(got) {
 		t.Errorf("got %q, want %s", got, want)
 	}
 }

@@ -63,3 +63,20 @@ func TestWhichFirstFramesOpen(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise a replayed push/pull could merge two clusters that share a key.
+func TestFrameOfAClusterWithoutTheLabelIsRefused(t *testing.T) {
+	c, ring := behindProxy(t)
+	sender := c.Frames(true)
+	sender.UseLabel("")
+	wrapped, err := sender.Wrap(Whole([]byte{byte(wire.TypeUser)}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	frame := wrapped.AppendTo(nil)
+	receiver := c.Frames(false) // without UseLabel, it expects the node's own label
+	_, _, err = receiver.OpenWhole(ring, frame[:FrameHeaderLen], frame[FrameHeaderLen:])
+	if !errors.Is(err, reason.ErrDecrypt) {
+		t.Errorf("got %v, want %v", err, reason.ErrDecrypt)
+	}
+}

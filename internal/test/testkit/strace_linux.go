@@ -17,9 +17,9 @@ func DiskCalls(t *testing.T, write func(dir string) error) string {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	trace := underStrace(t, dir, write, "-y", "-e", "trace=/^(write|fsync|rename.*)$")
+	trace := underStrace(t, dir, write, "-y", "-e", "trace=/^(write|fsync|rename.*|link.*)$")
 	var calls []string
-	call := regexp.MustCompile(`(write|fsync|rename)\w*\(.*/(dir(?:/[\w.]+)?)[>"]`) // with its last path
+	call := regexp.MustCompile(`(write|fsync|rename|link)\w*\(.*/(dir(?:/[\w.]+)?)[>"]`) // with its last path
 	for _, m := range call.FindAllStringSubmatch(trace, -1) {
 		calls = append(calls, m[1]+" "+m[2])
 	}
@@ -34,7 +34,10 @@ func WithUnreadableFile(t *testing.T, text string, check func(path string) error
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	underStrace(t, path, check, "-P", path, "-e", "inject=read,pread64:error=EIO")
+	trace := underStrace(t, path, check, "-P", path, "-e", "inject=read,pread64:error=EIO")
+	if !strings.Contains(trace, "(INJECTED)") {
+		t.Errorf("nothing has read the file:\n%s", trace)
+	}
 }
 
 // underStrace runs the test again with these options of strace, calls f(path) there, and returns the output.

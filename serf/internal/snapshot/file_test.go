@@ -181,8 +181,11 @@ func TestDamagedSnapshotIsRepairedEvenWithoutACopy(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "snapshot")
 	must(t, os.WriteFile(path, []byte("alive: a 10.0.0.1:1\ndamage\n"), fileMode))
 	must(t, os.MkdirAll(filepath.Join(path+".bad", "in the way"), 0o700))
-	f, _, err := Open(path, 1, false)
+	f, bad, err := Open(path, 1, false)
 	must(t, err)
+	if bad.CopyErr == nil {
+		t.Error("the missing copy is not reported")
+	}
 	flush(t, f)
 }
 

@@ -297,6 +297,10 @@ func TestWhoGetsASeat(t *testing.T) {
 			"stored state": func(g *group) { g.p["e"].record.Durable = true },
 		},
 		"a": {"two members want one voter": func(g *group) { g.s.Voters, g.s.Members = 1, g.s.Members[:2] }},
+		"to b": {"only an older member stays": func(g *group) {
+			depart("acde")(g)
+			g.p["b"].sent = g.now + 2*testLease
+		}},
 		"aed": {
 			"two voters leave": depart("bc"),
 			"all voters leave": depart("abc"),
