@@ -15,7 +15,7 @@ type Disk struct {
 	t   *testing.T
 }
 
-// OnOwnDisk runs the test again in a process with its own user and mount namespace, and calls test there.
+// OnOwnDisk runs the test again in a process with its own user and mount namespace, and calls test in the disk's folder.
 // It skips the test on a system that forbids such namespaces.
 func OnOwnDisk(t *testing.T, test func(Disk)) {
 	t.Helper()
@@ -23,6 +23,9 @@ func OnOwnDisk(t *testing.T, test func(Disk)) {
 	if dir := os.Getenv(variable); dir != "" {
 		if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=512k"); err != nil {
 			t.Skip("cannot mount:", err)
+		}
+		if err := os.Chdir(dir); err != nil { // in the namespace, root may be unable to read another user's checkout
+			t.Fatal(err)
 		}
 		test(Disk{dir, t})
 		return

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"os"
 	"runtime"
 	"syscall"
 	"testing"
@@ -16,5 +17,8 @@ func obeyPermissions(t *testing.T) {
 	var none [6]uint32 // the effective, permitted and inheritable sets, of 64 bits each
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_CAPSET, uintptr(unsafe.Pointer(&header)), uintptr(unsafe.Pointer(&none)), 0); errno != 0 {
 		t.Fatal("capset:", errno)
+	}
+	if _, err := os.ReadDir("."); err != nil {
+		t.Skip("t.Chdir could not return to another user's checkout:", err)
 	}
 }
