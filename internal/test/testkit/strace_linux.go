@@ -26,17 +26,18 @@ func DiskCalls(t *testing.T, write func(dir string) error) string {
 	return strings.Join(calls, ", ")
 }
 
-// WithUnreadableFile runs the test again under strace. There check gets the path of a file
-// with this text, which opens, but whose reads fail with EIO, as on a damaged disk.
-func WithUnreadableFile(t *testing.T, text string, check func(path string) error) {
+// WithFailingCalls runs the test again under strace, where check gets the path for a new file.
+// The system calls on that file, such as "read,pread64", fail with errno, such as "EIO".
+func WithFailingCalls(t *testing.T, calls, errno string, check func(path string) error) {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
 		t.Fatal(err)
 	}
-	trace := underStrace(t, path, check, "-P", path, "-e", "inject=read,pread64:error=EIO")
+	path := filepath.Join(dir, "file")
+	trace := underStrace(t, path, check, "-P", path, "-e", "inject="+calls+":error="+errno)
 	if !strings.Contains(trace, "(INJECTED)") {
-		t.Errorf("nothing has read the file:\n%s", trace)
+		t.Errorf("no call has failed:\n%s", trace)
 	}
 }
 

@@ -48,7 +48,6 @@ func TestNotesDoNotWaitForFlush(t *testing.T) {
 
 func TestSnapshotOpensOnAReadOnlyDiskAndIsWrittenLater(t *testing.T) {
 	testkit.OnOwnDisk(t, func(disk testkit.Disk) {
-		t.Chdir(disk.Dir)
 		must(t, os.WriteFile("old", []byte("alive: a 10.0.0.1:1\n"), fileMode))
 		for path, members := range map[string]int{"old": 1, "missing": 0} {
 			disk.MakeReadOnly()
@@ -95,7 +94,8 @@ func TestPathOfAPipeOrAFolderIsRefused(t *testing.T) {
 
 // Otherwise the next Flush would replace the file with the part that was read.
 func TestSnapshotThatCannotBeReadIsRefused(t *testing.T) {
-	testkit.WithUnreadableFile(t, "alive: a 10.0.0.1:1\n", func(path string) error {
+	testkit.WithFailingCalls(t, "read,pread64", "EIO", func(path string) error {
+		must(t, os.WriteFile(path, []byte("alive: a 10.0.0.1:1\n"), fileMode))
 		if _, _, err := Open(path, 1, false); !errors.Is(err, syscall.EIO) {
 			return fmt.Errorf("Open returned %v", err)
 		}

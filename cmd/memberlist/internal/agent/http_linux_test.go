@@ -16,3 +16,12 @@ func TestNewTokenIsOnTheDiskWithItsName(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestTokenIsMadeOnAFileSystemThatCannotSync(t *testing.T) {
+	for _, errno := range []string{"EINVAL", "EOPNOTSUPP"} {
+		testkit.WithFailingCalls(t, "fsync", errno, func(path string) error {
+			_, err := loadToken(path)
+			return err
+		})
+	}
+}
