@@ -87,6 +87,22 @@ func TestLeaveMessageIsRepeatedToTheMembersThatHaveNotAsked(t *testing.T) {
 	}
 }
 
+// After an outage, one member can learn of the leave from an ack, and ask before the next repeat.
+func TestLeaveMessageIsRepeatedUntilAPingIsAnswered(t *testing.T) {
+	for answered, want := range map[bool]string{false: "m1 m3", true: ""} {
+		v := gossipingViewer(4)
+		v.Leave(v.now)
+		v.self.Update = nil // gossip has sent all its copies
+		v.ownLeave.heard = answered
+		v.leaveMessageOf("m0", "m2")
+		v.pingFrom("m2", wire.Ping{SeqNo: 1})
+		v.repeatOwnUpdate(v.now)
+		if got := v.recipients(); got != want {
+			t.Errorf("answered %v: repeated to %q, want %q", answered, got, want)
+		}
+	}
+}
+
 func TestLeaverTellsEachMemberOnlyInASmallCluster(t *testing.T) {
 	for others, want := range map[int]int{leaveDirect: leaveDirect, leaveDirect + 1: leaveTold} {
 		v := gossipingViewer(1 + others)

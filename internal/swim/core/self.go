@@ -46,11 +46,13 @@ func (c *Core) repeatOwnUpdate(now time.Time) {
 	}
 	tell := c.tellSelf
 	if c.leaving {
+		if c.ownLeave != nil && !c.ownLeave.heard {
+			c.ownLeave.tellListers(c, nil) // also after one has asked, because the others may have missed every copy
+		}
 		if !c.leaveUnheard() {
 			return
 		}
 		tell = func(m *member) { c.ownLeave.tellLeave(c, m) }
-		c.ownLeave.tellListers(c, nil)
 	}
 	eligible := func(m *member) bool { return c.listens(now, m) && !m.Gone() && c.heard(now, m) }
 	for _, m := range c.choose(c.p.GossipNodes, eligible) {
