@@ -13,7 +13,6 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/core"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
-	"github.com/swimguard/memberlist/internal/wire"
 )
 
 func TestFailedReferralLeadsBackToTheSeed(t *testing.T) {
@@ -25,7 +24,8 @@ func TestFailedReferralLeadsBackToTheSeed(t *testing.T) {
 			}
 		},
 		"it suspects the seed": func(w *nodetest.BusySeed) {
-			nodetest.Feed(w.Member, &swim.Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{Node: []byte("a"), Incarnation: 9, From: []byte("member-1")}})
+			// A suspect message would start a probe of a random member. If that is the seed, it refutes before the join.
+			nodetest.PartOf[driver.Driver](w.Member).Step(func(s *core.Core, _ time.Time) { s.Member("a").State = swim.Suspect })
 		},
 		"it has missed an update of the seed": func(w *nodetest.BusySeed) {
 			w.Users[0].Meta = []byte("new")
