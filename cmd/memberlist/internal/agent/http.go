@@ -81,7 +81,8 @@ func loadToken(path string) (string, error) {
 	}
 	token := rand.Text()
 	_, err = fmt.Fprintln(f, token)
-	err = errors.Join(err, safefile.SyncIfSupported(f), f.Close())
+	f.Sync() // not every file system can, and the agent must start there too
+	err = errors.Join(err, f.Close())
 	if err != nil {
 		os.Remove(path) // an empty file would stop each later start, also when the disk has room again
 	}

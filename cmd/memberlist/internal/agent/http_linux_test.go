@@ -18,7 +18,7 @@ func TestNewTokenIsOnTheDiskWithItsName(t *testing.T) {
 }
 
 func TestTokenIsMadeOnAFileSystemThatCannotSync(t *testing.T) {
-	for _, errno := range []string{"EINVAL", "EOPNOTSUPP"} {
+	for _, errno := range []string{"EINVAL", "EOPNOTSUPP", "EIO"} {
 		testkit.WithFailingCalls(t, "fsync", errno, func(path string) error {
 			_, err := loadToken(path)
 			return err
