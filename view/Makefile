@@ -1,13 +1,17 @@
-# "make test" is this module's gate in CI, beside the make test and make long of the root. It needs spin and a C compiler.
+# "make test" runs what CI checks of this module, beside the make test and make long of the root. It needs spin and a C compiler.
 GO ?= go
 FUZZTIME ?= 2000x
 
-# The race detector gets the flags of make race, and shares its build.
-test:
+test: search race
 	$(GO) vet ./...
+
+search:
 	model/check
 	$(GO) test -count=1 ./internal/core -run RandomSchedules -seed 1000 -schedules 200
 	FUZZTIME=$(FUZZTIME) GO='$(GO)' sh ../.ci/fuzz
+
+# The race detector gets the flags of make race, and shares its build.
+race:
 	CGO_ENABLED=1 $(GO) test -race -cpu 1 -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 .
 
 # Takes over an hour. On a virtual clock, one thread needs half the processor time of two.
@@ -23,4 +27,4 @@ full:
 kubernetes:
 	$(GO) test -count=1 -v ./kubernetes -run TestRealAPIServer -apiserver
 
-.PHONY: test full kubernetes
+.PHONY: test search race full kubernetes

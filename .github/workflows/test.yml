@@ -68,7 +68,7 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "gates=$(.ci/run list | jq -cnR '[inputs] + ["build"]')" >>"$GITHUB_OUTPUT"
+        run: echo "gates=$(.ci/run list | jq -cnR '[inputs]')" >>"$GITHUB_OUTPUT"
 
   gates:
     needs: list-gates
@@ -93,7 +93,7 @@ jobs:
       - name: Permit network namespaces without root
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - name: Move the pin, as a maintainer does after the merge
-        if: github.event_name == 'pull_request' && matrix.gate == 'release'
+        if: github.event_name == 'pull_request' && (matrix.gate == 'clone' || matrix.gate == 'release')
         run: .ci/pin HEAD && git -c user.name=trial -c user.email=trial@example.org commit --all --message trial
       - run: .ci/run
 

@@ -1,6 +1,6 @@
 GO ?= go
 
-# .ci/run runs this: the tests of Serf's library, agent and commands on this library.
+# ".ci/run all" runs this: the tests of Serf's library, agent and commands on this library.
 test:
 	$(GO) vet ./...
 	$(GO) test -count=1 -v .

@@ -1,4 +1,4 @@
-# .ci/run runs this: the tests of this folder, and dskit's own tests on this library (a minute).
+# ".ci/run all" runs this: the tests of this folder, and dskit's own tests on this library (a minute).
 GO ?= go
 THEIRS = github.com/grafana/dskit/kv/memberlist
 
