@@ -83,6 +83,7 @@ no fault found; read the probe logs of 6 of 6 living members
 		c.section("members as JSON", `,"health":\d`)
 
 		c.show("explain c2", exitOK, "cause: ", "suspected by")
+		// make golden keeps the old wording of the ignored lines. To renew them, empty the section first.
 		c.section("explain", `\(.* ago\)`, `cause: .*`, `\n  \d.*`)
 
 		c.show("map -by member", exitNo)

@@ -3,13 +3,14 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
 	"math"
 	"os"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/swimguard/memberlist/internal/test/script"
 )
 
 // The picture in docs/scale.md is made from the part "largest" of recordedRuns. Each figure is fitted up to
@@ -92,7 +93,7 @@ func TestCurve(t *testing.T) {
 	fits := readTrends(t)
 	const file = "../../docs/scale.svg"
 	want := drawTrends(fits)
-	if flag.Lookup("rewrite").Value.String() == "true" {
+	if script.Rewrites(t) {
 		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -8,11 +8,10 @@
 //	expected output
 //
 // A blank line ends the output. With the flag -rewrite the tests write the actual output
-// into the files: review the diff.
+// into the files: review the diff. Each such test needs a line in writers.txt.
 package script
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,8 +19,6 @@ import (
 	"strings"
 	"testing"
 )
-
-var rewrite = flag.Bool("rewrite", false, "write the actual output into the script files")
 
 // Command is one command of a script.
 type Command struct {
@@ -64,6 +61,7 @@ func runFile(t *testing.T, file string, run func(Command) string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	rewrite := Rewrites(t)
 	var out strings.Builder
 	for _, s := range steps {
 		out.WriteString(s.text)
@@ -71,7 +69,7 @@ func runFile(t *testing.T, file string, run func(Command) string) {
 			continue
 		}
 		got := strings.TrimRight(run(s.cmd), "\n")
-		if got != s.want && !*rewrite {
+		if got != s.want && !rewrite {
 			t.Errorf("%s: %s\ngot:\n%s\nwant (go test -rewrite replaces it):\n%s", s.cmd.Pos, s.cmd.Name, got, s.want)
 		}
 		out.WriteString("----\n")
@@ -79,7 +77,7 @@ func runFile(t *testing.T, file string, run func(Command) string) {
 			out.WriteString(got + "\n")
 		}
 	}
-	if *rewrite {
+	if rewrite {
 		if err := os.WriteFile(file, []byte(out.String()), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -168,10 +166,11 @@ func SectionLike(t *testing.T, file, name, want string, essence func(text string
 	if !ok || !ok2 {
 		t.Fatalf("%s has no section %s", file, name)
 	}
+	rewrite := Rewrites(t)
 	if essence(got) == essence(want) {
 		return
 	}
-	if !*rewrite {
+	if !rewrite {
 		t.Errorf("%s: the section %s is not up to date: run make golden. It should be like this:\n%s", file, name, want)
 	} else if err := os.WriteFile(file, []byte(before+begin+want+end+after), 0o644); err != nil {
 		t.Fatal(err)
