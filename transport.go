@@ -54,7 +54,7 @@ type Packet struct {
 //     drops the packets and closes the streams. It reads one item at a time, or several
 //     packets if these wait in the buffer of the channel.
 //   - Of a stream, the library only uses SetDeadline, Read, Write, Close and RemoteAddr,
-//     and CloseWrite if the stream has it.
+//     and CloseWrite if the stream has it. It calls Close once.
 //     An exchange takes at most Config.TCPTimeout for each direction.
 //     A stream for crash detection (Config.Wires) stays open, without a deadline.
 //   - Shutdown is called once by the library.

@@ -34,7 +34,7 @@ func (s *Streams) Serve(streams <-chan net.Conn, answer PushPull) {
 			case s.life.Closing():
 				conn.Close()
 			default:
-				s.admitStream(conn, answer)
+				s.admitStream(closingOnce(conn), answer)
 			}
 		}
 	}

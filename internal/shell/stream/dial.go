@@ -108,14 +108,15 @@ func (s *Streams) dial(ctx context.Context, to swim.Endpoint, request wire.Type,
 	if r.err != nil {
 		return nil, r.err
 	}
-	r.conn.SetDeadline(time.Now().Add(timeout))
+	conn := closingOnce(r.conn)
+	conn.SetDeadline(time.Now().Add(timeout))
 	if header := s.codec.LabelHeader(); len(header) > 0 {
-		if _, err := r.conn.Write(header); err != nil {
-			r.conn.Close()
+		if _, err := conn.Write(header); err != nil {
+			conn.Close()
 			return nil, dialerError(ctx, err)
 		}
 	}
-	return r.conn, nil
+	return conn, nil
 }
 
 type dialResult struct {

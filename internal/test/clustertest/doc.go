@@ -17,6 +17,7 @@
 //	liar_test.go       a member that lies with the help of the messages that it receives
 //	load_test.go       large metadata that keeps changing
 //	between_test.go    Between, and the log of probes
+//	streams_test.go    custom transports whose streams do not behave like TCP connections
 //
 // TestRandomClusters runs random cases, with several clusters in one network:
 //

@@ -1,0 +1,39 @@
+package stream
+
+import (
+	"errors"
+	"net"
+	"sync/atomic"
+)
+
+// This file adapts the streams of a custom transport, which may allow less than a TCP connection.
+
+// closingOnce returns a stream that passes on only the first Close. Several goroutines may close a
+// stream, and that of a custom transport may panic at the second call.
+func closingOnce(conn net.Conn) net.Conn {
+	if _, ok := conn.(*net.TCPConn); ok { // wires set socket options, and need this type
+		return conn
+	}
+	return &onceConn{Conn: conn}
+}
+
+type onceConn struct {
+	net.Conn
+	closed atomic.Bool
+}
+
+// Close does not wait for an earlier call, which may block.
+func (c *onceConn) Close() error {
+	if c.closed.Swap(true) {
+		return net.ErrClosed
+	}
+	return c.Conn.Close()
+}
+
+// CloseWrite keeps the method of the stream within reach of Conn.AnswerError.
+func (c *onceConn) CloseWrite() error {
+	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return errors.ErrUnsupported
+}

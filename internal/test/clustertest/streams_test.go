@@ -1,0 +1,257 @@
+package clustertest
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/memberlisttest"
+	"github.com/swimguard/memberlist/serf"
+)
+
+// streamKind is a way in which the streams of a custom transport differ from TCP connections.
+type streamKind struct {
+	wrap func(t *testing.T, conn net.Conn) net.Conn
+}
+
+func TestClusterWorksOnEveryKindOfStream(t *testing.T) {
+	testkit.Slow(t)
+	kinds := map[string]streamKind{
+		"Close may be called once": {wrap: countCloses},
+	}
+	for name, kind := range kinds {
+		for use, start := range streamUses {
+			t.Run(name+"/"+use, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { liveOnStreams(t, kind, start) })
+			})
+		}
+	}
+}
+
+// liveOnStreams takes four members through a join, a reliable message, a crash, a leave and Shutdown.
+func liveOnStreams(t *testing.T, kind streamKind, start startUser) {
+	network := memberlisttest.New(memberlisttest.Options{})
+	defer network.Close()
+	newTransport := func(name string) memberlist.Transport { return network.Transport(name) }
+	var users []*streamUser
+	for _, name := range []string{"a", "b", "crashes", "leaves"} {
+		transport := adaptStreams(t, newTransport(name), kind.wrap)
+		u := start(t, configOn(transport, name))
+		u.sockets = transport.Transport
+		defer u.stop()
+		users = append(users, u)
+		if err := u.join(users[0].list.LocalNode().Address()); err != nil {
+			t.Fatalf("%s cannot join: %v", name, err)
+		}
+	}
+	a, b, crashes, leaves := users[0], users[1], users[2], users[3]
+	wantMembers := func(after string, wait time.Duration, want int) {
+		t.Helper()
+		time.Sleep(wait)
+		if a.list.NumMembers() != want || b.list.NumMembers() != want {
+			t.Fatalf("after %s: %d and %d members, want %d", after, a.list.NumMembers(), b.list.NumMembers(), want)
+		}
+	}
+	wantMembers("the joins", 10*time.Second, 4)
+
+	err := a.list.SendReliable(b.list.LocalNode(), []byte(serfGreeting))
+	time.Sleep(time.Second)
+	if err != nil || !b.greeted() {
+		t.Errorf("the reliable message has not arrived: %v", err)
+	}
+
+	crashes.sockets.Shutdown()
+	wantMembers("the crash", 15*time.Second, 3)
+
+	if err := leaves.leave(); err != nil {
+		t.Errorf("Leave: %v", err)
+	}
+	wantMembers("the leave", time.Second, 2)
+	leaves.stop()
+
+	// When a shuts down, it has a stream from a silent peer and one to that peer, and b is cut off.
+	silent := newTransport("silent")
+	defer silent.Shutdown()
+	inbound, err := silent.DialTimeout(a.list.LocalNode().Address(), time.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer inbound.Close()
+	ip, port, _ := silent.FinalAdvertiseAddr("", 0)
+	go a.join((&net.TCPAddr{IP: ip, Port: port}).String())
+	outbound := <-silent.StreamCh()
+	defer outbound.Close()
+	time.Sleep(time.Second)
+	network.Partition([]string{"a", "silent"}, []string{"b"})
+	limit := 200 * time.Millisecond
+	stopped := make(chan error, 1)
+	go func() { stopped <- a.shutdown() }()
+	select {
+	case <-stopped:
+	case <-time.After(limit):
+		t.Errorf("Shutdown takes over %v", limit)
+		a.sockets.Shutdown()
+	}
+}
+
+// streamUser is a program with one member.
+type streamUser struct {
+	list     *memberlist.Memberlist
+	sockets  memberlist.Transport // below the adapter
+	join     func(addr string) error
+	leave    func() error
+	shutdown func() error
+	greeted  func() bool // serfGreeting has arrived
+}
+
+// stop ends the member, and then the streams in which it may be stuck.
+func (u *streamUser) stop() {
+	go u.shutdown()
+	time.Sleep(5 * time.Second)
+	u.sockets.Shutdown()
+}
+
+type startUser func(*testing.T, *memberlist.Config) *streamUser
+
+var streamUses = map[string]startUser{
+	"plain": startListUser,
+	"label and key": func(t *testing.T, c *memberlist.Config) *streamUser {
+		c.Label = "blue"
+		c.SecretKey = bytes.Repeat([]byte{1}, 16)
+		return startListUser(t, c)
+	},
+	"wires": func(t *testing.T, c *memberlist.Config) *streamUser {
+		c.Wires = 2
+		return startListUser(t, c)
+	},
+	"serf": startSerfUser,
+}
+
+// serfGreeting is the user event "hello" as Serf encodes it, so it serves as a message in all uses.
+const serfGreeting = "\x03\x84\xa2CC\xc2\xa5LTime\x09\xa4Name\xa5hello\xa7Payload\xc0"
+
+func configOn(transport memberlist.Transport, name string) *memberlist.Config {
+	c := memberlist.DefaultLANConfig()
+	c.Name = name
+	c.Transport = transport
+	c.LogOutput = io.Discard
+	return c
+}
+
+func startListUser(t *testing.T, c *memberlist.Config) *streamUser {
+	var greeted atomic.Bool
+	c.Delegate = nodetest.MsgFunc(func(msg []byte) { greeted.Store(string(msg) == serfGreeting) })
+	m := nodetest.Start(t, c)
+	return &streamUser{
+		list:     m,
+		join:     func(addr string) error { return nodetest.ErrOf(m.Join([]string{addr})) },
+		leave:    func() error { return m.Leave(5 * time.Second) },
+		shutdown: m.Shutdown,
+		greeted:  greeted.Load,
+	}
+}
+
+func startSerfUser(t *testing.T, list *memberlist.Config) *streamUser {
+	events := make(chan serf.Event, 100)
+	c := serf.DefaultConfig()
+	c.NodeName = list.Name
+	c.MemberlistConfig = list
+	c.LogOutput = io.Discard
+	c.EventCh = events
+	s, err := serf.Create(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &streamUser{
+		list:     s.Memberlist(),
+		join:     func(addr string) error { return nodetest.ErrOf(s.Join([]string{addr}, false)) },
+		leave:    s.Leave,
+		shutdown: s.Shutdown,
+		greeted: func() bool {
+			for len(events) > 0 {
+				if e, ok := (<-events).(serf.UserEvent); ok && e.Name == "hello" {
+					return true
+				}
+			}
+			return false
+		},
+	}
+}
+
+// streamAdapter is a custom transport that wraps each stream. Its Shutdown leaves the streams open.
+type streamAdapter struct {
+	memberlist.Transport
+	wrap    func(net.Conn) net.Conn
+	streams chan net.Conn
+	down    chan struct{}
+}
+
+func adaptStreams(t *testing.T, inner memberlist.Transport, wrap func(*testing.T, net.Conn) net.Conn) *streamAdapter {
+	a := &streamAdapter{
+		Transport: inner,
+		wrap:      func(conn net.Conn) net.Conn { return wrap(t, conn) },
+		streams:   make(chan net.Conn),
+		down:      make(chan struct{}),
+	}
+	go a.acceptLoop()
+	return a
+}
+
+func (a *streamAdapter) acceptLoop() {
+	for {
+		select {
+		case <-a.down:
+			return
+		case conn := <-a.Transport.StreamCh():
+			conn = a.wrap(conn)
+			select {
+			case a.streams <- conn:
+			case <-a.down:
+				conn.Close()
+			}
+		}
+	}
+}
+
+func (a *streamAdapter) StreamCh() <-chan net.Conn { return a.streams }
+
+func (a *streamAdapter) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	conn, err := a.Transport.DialTimeout(addr, timeout)
+	if err != nil {
+		return nil, err
+	}
+	return a.wrap(conn), nil
+}
+
+func (a *streamAdapter) Shutdown() error {
+	close(a.down)
+	return nil
+}
+
+// countedStream stands for a stream whose Close calls Done of a sync.WaitGroup.
+type countedStream struct {
+	net.Conn
+	closes atomic.Int32
+}
+
+func countCloses(t *testing.T, conn net.Conn) net.Conn {
+	s := &countedStream{Conn: conn}
+	t.Cleanup(func() {
+		if n := s.closes.Load(); n != 1 {
+			t.Errorf("a stream was closed %d times", n)
+		}
+	})
+	return s
+}
+
+func (s *countedStream) Close() error {
+	s.closes.Add(1)
+	return s.Conn.Close()
+}
