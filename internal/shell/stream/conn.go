@@ -338,7 +338,7 @@ func (c *Conn) more(want int) error {
 	}
 	c.makeRoom(want)
 	// If Read returns bytes and an error, the next Read will return the error again.
-	n, err := c.conn.Read(c.buf[len(c.buf):cap(c.buf)])
+	n, err := readSome(c.conn, c.buf[len(c.buf):cap(c.buf)])
 	c.buf = c.buf[:len(c.buf)+n]
 	c.read += n
 	if c.place != nil {
@@ -346,9 +346,6 @@ func (c *Conn) more(want int) error {
 	}
 	if n > 0 {
 		return nil
-	}
-	if err == nil {
-		err = io.ErrNoProgress
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"errors"
+	"io"
 	"net"
 	"sync/atomic"
 )
@@ -36,4 +37,18 @@ func (c *onceConn) CloseWrite() error {
 		return half.CloseWrite()
 	}
 	return errors.ErrUnsupported
+}
+
+// maxEmptyReads is how many reads in a row may return neither bytes nor an error, as in package bufio.
+const maxEmptyReads = 100
+
+// readSome returns bytes or an error. A Read may return neither: adapters for websockets do that at
+// the end of each message.
+func readSome(conn net.Conn, b []byte) (int, error) {
+	for range maxEmptyReads {
+		if n, err := conn.Read(b); n > 0 || err != nil {
+			return n, err
+		}
+	}
+	return 0, io.ErrNoProgress
 }

@@ -138,7 +138,7 @@ func (s *Streams) keepWire(ctx context.Context, id swim.DialID, conn net.Conn, k
 func (s *Streams) wireLoop(ctx context.Context, id swim.DialID, conn net.Conn) (work func()) {
 	s.reportWires()
 	stop := context.AfterFunc(ctx, func() { notifyAndClose(conn) })
-	n, err := conn.Read(make([]byte, 1))
+	n, err := readSome(conn, make([]byte, 1))
 	how := endingOf(err)
 	stop()
 	if n > 0 || ctx.Err() != nil {

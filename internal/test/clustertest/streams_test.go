@@ -24,7 +24,8 @@ type streamKind struct {
 func TestClusterWorksOnEveryKindOfStream(t *testing.T) {
 	testkit.Slow(t)
 	kinds := map[string]streamKind{
-		"Close may be called once": {wrap: countCloses},
+		"Close may be called once":            {wrap: countCloses},
+		"Read returns 0, nil after a message": {wrap: readEmptyBetween},
 	}
 	for name, kind := range kinds {
 		for use, start := range streamUses {
@@ -254,4 +255,46 @@ func countCloses(t *testing.T, conn net.Conn) net.Conn {
 func (s *countedStream) Close() error {
 	s.closes.Add(1)
 	return s.Conn.Close()
+}
+
+// gappedStream returns 0, nil after each Read with bytes, as an adapter for websockets does at the
+// end of a message. Its first message is one byte, so the library must read on.
+type gappedStream struct {
+	net.Conn
+	begun bool
+	gap   bool
+}
+
+func readEmptyBetween(_ *testing.T, conn net.Conn) net.Conn { return &gappedStream{Conn: conn} }
+
+func (s *gappedStream) Read(b []byte) (int, error) {
+	if s.gap {
+		s.gap = false
+		return 0, nil
+	}
+	if !s.begun {
+		b = b[:1]
+	}
+	s.begun, s.gap = true, true
+	return s.Conn.Read(b)
+}
+
+func TestWiresStayOpenAfterAnEmptyRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{})
+		defer network.Close()
+		var members []*memberlist.Memberlist
+		for _, name := range []string{"a", "b"} {
+			c := configOn(adaptStreams(t, network.Transport(name), readEmptyBetween), name)
+			c.Wires, c.PushPullInterval = 2, 0
+			members = append(members, nodetest.Start(t, c))
+		}
+		nodetest.Join(t, members[1], members[0])
+		time.Sleep(time.Minute)
+		before := network.Stats().Dials
+		time.Sleep(3 * time.Minute)
+		if after := network.Stats().Dials; before < 2 || after != before {
+			t.Errorf("%d dials for the join and the wires, and %d more since", before, after-before)
+		}
+	})
 }
