@@ -216,6 +216,10 @@ func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.
 // them may have called it. So let your callbacks finish before you close what they use. Shutdown
 // may be called more than once, and from callbacks (see [Delegate]).
 //
+// A goroutine can also outlast Shutdown if it is stuck in a stream of a custom [Transport] whose
+// Close does not end a Read or Write. Shutdown waits about a second for such streams, or two with
+// Config.Wires. A Join or SendReliable that is stuck there returns only when the stream does.
+//
 // Call Leave first. After Shutdown alone, the others report this node as failed when the suspicion timeout
 // has passed, and a program that restarts within that time stays a member. A process that ends without Leave and without
 // Shutdown has crashed, and is usually reported at once: see Config.RestartTolerance.

@@ -26,6 +26,11 @@ const (
 	// loopsGrace is how long Shutdown waits for the loops while a callback runs. A callback
 	// may hold up a loop for ever, for example if it needs a lock that the caller of Shutdown holds.
 	loopsGrace = 100 * time.Millisecond
+
+	// streamsGrace is how long Shutdown waits for the wires of a custom transport, and then for the
+	// loops. Closing a stream of that transport may not end a Read or Write that waits: the Close of
+	// a QUIC stream ends only the sending direction.
+	streamsGrace = time.Second
 )
 
 // Life counts the goroutines of one node. Each is a loop, a wire or a worker. Stop waits for loops and wires, but
@@ -151,7 +156,16 @@ func (l *Life) startThenWork(g *wait.Gate, f func() (work func())) bool {
 type Ending struct {
 	StopQueues     func() // no call of the program can begin any more
 	CloseTransport func() // the wires have sent a close notification
-	AwaitTransport func() // the loops have ended; may be nil
+	AwaitTransport func() // the loops have ended; nil for a custom transport
+}
+
+// streamsOverdue returns a channel that receives when Stop must give up on goroutines that may be
+// stuck in a stream. That never happens with a NetTransport.
+func (e Ending) streamsOverdue() <-chan time.Time {
+	if e.AwaitTransport != nil {
+		return nil
+	}
+	return time.After(streamsGrace)
 }
 
 // Stop ends the node, as Memberlist.Shutdown describes. A second call waits for the first.
@@ -164,14 +178,17 @@ func (l *Life) Stop(e Ending) {
 	e.StopQueues()
 	l.cancel(reason.ErrShutdown)
 	l.wireLoops.Close()
-	<-l.wireLoops.Empty() // the close notifications need the transport
+	select {
+	case <-l.wireLoops.Empty(): // the close notifications need the transport
+	case <-e.streamsOverdue():
+	}
 	// Until the transport is closed, the loops read and drop what arrives, because the
 	// transport may wait for a reader.
 	e.CloseTransport()
 	close(l.stop)
 	l.loops.Close()
 	l.workers.Close()
-	l.awaitLoops(e.AwaitTransport)
+	l.awaitLoops(e)
 	grace, cancel := context.WithTimeout(context.Background(), Grace)
 	defer cancel()
 	for _, g := range []*wait.Gate{&l.callbacks.Gate, &l.workers} {
@@ -185,20 +202,24 @@ func (l *Life) Stop(e Ending) {
 }
 
 // awaitLoops waits for the end of the loops, also those of a NetTransport. It gives up if a
-// callback still runs after loopsGrace, because a loop may have called it.
-func (l *Life) awaitLoops(awaitTransport func()) {
+// callback still runs after loopsGrace, because a loop may have called it. With a custom transport
+// it gives up after streamsGrace in any case.
+func (l *Life) awaitLoops(e Ending) {
 	ended := make(chan struct{})
 	go func() { // ends with the last loop
 		defer close(ended)
 		<-l.loops.Empty()
-		if awaitTransport != nil {
-			awaitTransport()
+		if e.AwaitTransport != nil {
+			e.AwaitTransport()
 		}
 	}()
 	select {
 	case <-ended:
 	case <-l.callbacks.Empty():
-		<-ended
+		select {
+		case <-ended:
+		case <-e.streamsOverdue():
+		}
 	case <-time.After(loopsGrace):
 	}
 }

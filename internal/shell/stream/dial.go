@@ -111,6 +111,7 @@ func (s *Streams) dial(ctx context.Context, to swim.Endpoint, request wire.Type,
 	conn := closingOnce(r.conn)
 	conn.SetDeadline(time.Now().Add(timeout))
 	if header := s.codec.LabelHeader(); len(header) > 0 {
+		defer context.AfterFunc(ctx, func() { conn.Close() })() // an unbuffered stream waits for a reader
 		if _, err := conn.Write(header); err != nil {
 			conn.Close()
 			return nil, dialerError(ctx, err)

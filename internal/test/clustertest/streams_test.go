@@ -18,7 +18,9 @@ import (
 
 // streamKind is a way in which the streams of a custom transport differ from TCP connections.
 type streamKind struct {
-	wrap func(t *testing.T, conn net.Conn) net.Conn
+	wrap       func(t *testing.T, conn net.Conn) net.Conn
+	unbuffered bool          // a Write waits until the other end reads
+	stuck      time.Duration // how long Shutdown may wait for streams that Close does not end
 }
 
 func TestClusterWorksOnEveryKindOfStream(t *testing.T) {
@@ -26,6 +28,9 @@ func TestClusterWorksOnEveryKindOfStream(t *testing.T) {
 	kinds := map[string]streamKind{
 		"Close may be called once":            {wrap: countCloses},
 		"Read returns 0, nil after a message": {wrap: readEmptyBetween},
+		"Close ends only the sending side":    {wrap: closeHalf, stuck: time.Second},
+		"deadlines do nothing":                {wrap: closeHalfWithoutDeadlines, stuck: 2 * time.Second},
+		"unbuffered":                          {wrap: countCloses, unbuffered: true},
 	}
 	for name, kind := range kinds {
 		for use, start := range streamUses {
@@ -41,6 +46,10 @@ func liveOnStreams(t *testing.T, kind streamKind, start startUser) {
 	network := memberlisttest.New(memberlisttest.Options{})
 	defer network.Close()
 	newTransport := func(name string) memberlist.Transport { return network.Transport(name) }
+	if kind.unbuffered {
+		pipes := new(memberlist.MockNetwork)
+		newTransport = func(name string) memberlist.Transport { return pipes.NewTransport(name) }
+	}
 	var users []*streamUser
 	for _, name := range []string{"a", "b", "crashes", "leaves"} {
 		transport := adaptStreams(t, newTransport(name), kind.wrap)
@@ -91,7 +100,7 @@ func liveOnStreams(t *testing.T, kind streamKind, start startUser) {
 	defer outbound.Close()
 	time.Sleep(time.Second)
 	network.Partition([]string{"a", "silent"}, []string{"b"})
-	limit := 200 * time.Millisecond
+	limit := kind.stuck + 200*time.Millisecond
 	stopped := make(chan error, 1)
 	go func() { stopped <- a.shutdown() }()
 	select {
@@ -298,3 +307,39 @@ func TestWiresStayOpenAfterAnEmptyRead(t *testing.T) {
 		}
 	})
 }
+
+// halfClosingStream is like a QUIC stream: Close does not end a Read that waits.
+type halfClosingStream struct {
+	net.Conn
+	reading atomic.Bool
+	closed  atomic.Bool
+}
+
+func closeHalf(_ *testing.T, conn net.Conn) net.Conn { return &halfClosingStream{Conn: conn} }
+
+func (s *halfClosingStream) Read(b []byte) (int, error) {
+	s.reading.Store(true)
+	n, err := s.Conn.Read(b)
+	s.reading.Store(false)
+	if s.closed.Load() {
+		s.Conn.Close()
+	}
+	return n, err
+}
+
+func (s *halfClosingStream) Close() error {
+	s.closed.Store(true)
+	if s.reading.Load() {
+		return nil
+	}
+	return s.Conn.Close()
+}
+
+// timelessStream ignores deadlines.
+type timelessStream struct{ net.Conn }
+
+func closeHalfWithoutDeadlines(t *testing.T, conn net.Conn) net.Conn {
+	return timelessStream{closeHalf(t, conn)}
+}
+
+func (timelessStream) SetDeadline(time.Time) error { return nil }
