@@ -44,6 +44,10 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 		return e.turnMessage(&tableState{cluster: turn.Cluster, user: user}, &turn.Sync)
 	}
 	remote, err := e.askState(e.life.Context(), d.To, hello, func(c *stream.Conn, answer *Remote) error { return e.converse(c, &x, answer) })
+	if remote != nil && errors.Is(err, io.EOF) {
+		// The streams of some custom transports end after the first answer. Whole tables need no more.
+		x.Ended, err = swim.TooDifferent, nil
+	}
 	if err != nil {
 		if errors.Is(err, wire.ErrSync) {
 			e.report.Meter.ReportDropped(e.report.ReasonOf(err))

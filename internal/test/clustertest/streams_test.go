@@ -26,11 +26,12 @@ type streamKind struct {
 func TestClusterWorksOnEveryKindOfStream(t *testing.T) {
 	testkit.Slow(t)
 	kinds := map[string]streamKind{
-		"Close may be called once":            {wrap: countCloses},
-		"Read returns 0, nil after a message": {wrap: readEmptyBetween},
-		"Close ends only the sending side":    {wrap: closeHalf, stuck: time.Second},
-		"deadlines do nothing":                {wrap: closeHalfWithoutDeadlines, stuck: 2 * time.Second},
-		"unbuffered":                          {wrap: countCloses, unbuffered: true},
+		"Close may be called once":              {wrap: countCloses},
+		"Read returns 0, nil after a message":   {wrap: readEmptyBetween},
+		"Close ends only the sending side":      {wrap: closeHalf, stuck: time.Second},
+		"deadlines do nothing":                  {wrap: closeHalfWithoutDeadlines, stuck: 2 * time.Second},
+		"unbuffered":                            {wrap: countCloses, unbuffered: true},
+		"Read returns io.EOF after one message": {wrap: endAfterOneMessage},
 	}
 	for name, kind := range kinds {
 		for use, start := range streamUses {
@@ -343,3 +344,61 @@ func closeHalfWithoutDeadlines(t *testing.T, conn net.Conn) net.Conn {
 }
 
 func (timelessStream) SetDeadline(time.Time) error { return nil }
+
+// oneMessageStream carries one message in each direction, like an HTTP request. The message that an
+// end reads is over when that end writes again.
+type oneMessageStream struct {
+	net.Conn
+	received atomic.Bool
+	over     atomic.Bool
+}
+
+func endAfterOneMessage(_ *testing.T, conn net.Conn) net.Conn { return &oneMessageStream{Conn: conn} }
+
+func (s *oneMessageStream) Read(b []byte) (int, error) {
+	if s.over.Load() {
+		return 0, io.EOF
+	}
+	n, err := s.Conn.Read(b)
+	s.received.Store(true)
+	return n, err
+}
+
+func (s *oneMessageStream) Write(b []byte) (int, error) {
+	s.over.Store(s.received.Load())
+	return s.Conn.Write(b)
+}
+
+// Above 32 members a push/pull is a comparison, which takes several messages on one stream.
+func TestMissedUpdateArrivesOnStreamsOfOneMessage(t *testing.T) {
+	testkit.Slow(t)
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{})
+		defer network.Close()
+		members := make([]*memberlist.Memberlist, 40)
+		for i := range members {
+			name := memberName(i)
+			members[i] = nodetest.Start(t, configOn(adaptStreams(t, network.Transport(name), endAfterOneMessage), name))
+			nodetest.Join(t, members[i], members[0])
+		}
+		time.Sleep(10 * time.Second)
+
+		updated, missing := members[1], members[2]
+		hasUpdate := func() bool { return string(nodetest.Find(missing, memberName(1)).Meta) == "new" }
+		for i := range members {
+			network.Cut(memberName(i), memberName(2))
+		}
+		if err := updated.SetMeta(t.Context(), []byte("new")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		if hasUpdate() {
+			t.Fatal("the update has crossed the cut")
+		}
+		network.Heal()
+		time.Sleep(90 * time.Second) // a push/pull is due each minute
+		if !hasUpdate() {
+			t.Error("the member still lacks the update")
+		}
+	})
+}
