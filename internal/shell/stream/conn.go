@@ -404,8 +404,12 @@ func (c *Conn) Release() {
 	}
 }
 
-// Send writes a message to the stream, as one frame.
+// Send writes a message to the stream, as one frame. It refuses the table of a join once Shutdown
+// has begun, because LocalState is no longer called then, and the user state may be missing.
 func (c *Conn) Send(msg envelope.Message) error {
+	if msg.Join && c.streams.life.Closing() {
+		return reason.ErrShutdown
+	}
 	msg, err := c.frames.Wrap(msg)
 	if err != nil {
 		return err

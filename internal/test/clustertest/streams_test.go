@@ -402,3 +402,39 @@ func TestMissedUpdateArrivesOnStreamsOfOneMessage(t *testing.T) {
 		}
 	})
 }
+
+// lateStream takes a second for each Read, and two for Close.
+type lateStream struct{ net.Conn }
+
+func (s lateStream) Read(b []byte) (int, error) {
+	time.Sleep(time.Second)
+	return s.Conn.Read(b)
+}
+
+func (s lateStream) Close() error {
+	time.Sleep(2 * time.Second)
+	return s.Conn.Close()
+}
+
+// The seed reads the request after its Shutdown has begun, and before that has closed the stream.
+func TestJoinFailsIfTheSeedShutsDownBeforeItsAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{})
+		defer network.Close()
+		late := func(_ *testing.T, conn net.Conn) net.Conn { return lateStream{conn} }
+		c := configOn(adaptStreams(t, network.Transport("seed"), late), "seed")
+		c.Delegate = &nodetest.UserDelegate{State: []byte{1}}
+		seed := nodetest.Start(t, c)
+		user := new(nodetest.UserDelegate)
+		c = configOn(network.Transport("new"), "new")
+		c.Delegate = user
+		m := nodetest.Start(t, c)
+
+		time.AfterFunc(time.Second/2, func() { seed.Shutdown() })
+		n, err := m.Join([]string{nodetest.Address(seed)})
+		if n != 0 || err == nil || m.NumMembers() != 1 {
+			t.Errorf("Join = %d, %v, with %d members and the calls %q", n, err, m.NumMembers(), user.Take())
+		}
+		time.Sleep(2 * time.Second) // for Close
+	})
+}
