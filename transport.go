@@ -54,8 +54,10 @@ type Packet struct {
 //     drops the packets and closes the streams. It reads one item at a time, or several
 //     packets if these wait in the buffer of the channel.
 //   - Of a stream, the library only uses SetDeadline, Read, Write, Close and RemoteAddr,
-//     and CloseWrite if the stream has it. It calls Close once.
-//     An exchange takes at most Config.TCPTimeout for each direction.
+//     CloseWrite if the stream has it, and LocalAddr with Config.Wires.
+//   - The library calls Close once for each stream. It may do so from another goroutine while a
+//     Read or Write is in progress.
+//   - The deadlines of an exchange allow Config.TCPTimeout for each direction.
 //     A stream for crash detection (Config.Wires) stays open, without a deadline.
 //   - Shutdown is called once by the library.
 //
@@ -74,8 +76,22 @@ type Packet struct {
 //     or closed; then nothing more arrives.
 //   - When Shutdown has returned, nothing is sent or received, and the address is
 //     free to be used again.
+//   - A stream delivers its bytes in order. The label and one message may take several calls of
+//     Write. A Write may wait until the other end reads.
+//   - A deadline or Close ends a Read or Write that waits. After Close, the other end reads what
+//     was written before, and then io.EOF.
 //
 // The function TestTransport of package memberlisttest checks all of this.
+//
+// The library also works with streams that do less:
+//
+//   - Read may return 0 and nil, for example at the end of a websocket message, but not 100 times
+//     in a row.
+//   - Close may end only the sending direction, and deadlines may do nothing. A silent peer can
+//     then hold up an exchange, but [Memberlist.Shutdown] gives up on that stream.
+//   - A stream may end after one request and its answer. Members then exchange whole member lists
+//     instead of the differences. Config.Wires and a [SealPolicy] other than SealCompatible need
+//     streams that last longer.
 //
 // A transport that implements NodeAwareTransport also receives node names. The library
 // adds and removes the header with Config.Label, so a transport carries it like any other
