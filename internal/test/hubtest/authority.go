@@ -40,6 +40,15 @@ func (a *Authority) Reissued(lasts time.Duration) *Authority {
 	return &Authority{Pool: a.Pool, own: own}
 }
 
+// Intermediate returns an authority that a has signed. Issue does not append it to a certificate.
+func (a *Authority) Intermediate() *Authority {
+	own := NewAuthority().own
+	der := Must(x509.CreateCertificate(rand.Reader, own.Leaf, a.own.Leaf, own.Leaf.PublicKey, a.own.PrivateKey))
+	own.Certificate = [][]byte{der}
+	own.Leaf = Must(x509.ParseCertificate(der))
+	return &Authority{Pool: a.Pool, own: own}
+}
+
 // Issue returns a certificate for a DNS name. Without usages it is good for all.
 func (a *Authority) Issue(name string, lasts time.Duration, usages ...x509.ExtKeyUsage) tls.Certificate {
 	return a.sign(&x509.Certificate{DNSNames: []string{name}, ExtKeyUsage: usages}, lasts)
