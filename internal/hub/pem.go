@@ -56,6 +56,10 @@ func readKey(path string) ([]byte, error) {
 // beginLine matches the first line of a PEM block, also if the file ends within that line.
 var beginLine = regexp.MustCompile(`(?m)^-----B|^-{1,5}\z`)
 
+// joinedBlocks matches where cat has joined two files, of which the first has no last line end.
+// Vault writes such files.
+var joinedBlocks = regexp.MustCompile(`(-----END [A-Z0-9 ]+-----)(-----BEGIN )`)
+
 // readPEM refuses a damaged block. Package pem skips it, so half a bundle would pass for the whole.
 func readPEM(path string) (blocks []*pem.Block, err error) {
 	data, err := usertext.ReadBytes(path)
@@ -69,6 +73,7 @@ func readPEM(path string) (blocks []*pem.Block, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	text = joinedBlocks.ReplaceAllString(text, "$1\n$2")
 	data = []byte(strings.Join(usertext.Lines(text), "\n")) // without indentation
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
 		blocks = append(blocks, block)
