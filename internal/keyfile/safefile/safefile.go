@@ -3,17 +3,22 @@ package safefile
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
 // MaxSnapshot bounds the bytes of a snapshot that is read. It has room for 262,144 members of 256 bytes.
 const MaxSnapshot = 64 << 20
+
+// leftoverAge is the age at which a temporary file counts as the leftover of a crash.
+const leftoverAge = time.Minute
 
 // Replace writes a file so that it has either its old or its new text, whenever the process or the host stops.
 // A file that is mounted by itself, or whose folder is read-only, cannot be replaced. Replace overwrites such a file.
@@ -26,19 +31,19 @@ func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	next := path + ".compact"
-	os.Remove(next) // an old one would keep its mode
-	f, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	f, err := createBeside(path, mode)
 	fixed := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
 	if err == nil {
 		_, err = io.Copy(f, text)
 		err = errors.Join(err, f.Sync(), f.Close())
 		if err == nil {
-			err = os.Rename(next, path)
+			err = os.Rename(f.Name(), path)
+		}
+		if err != nil {
+			os.Remove(f.Name())
 		}
 	}
 	if err != nil {
-		os.Remove(next)
 		if _, missing := os.Stat(path); missing == nil && (fixed || errors.Is(err, syscall.EBUSY)) {
 			return overwrite(path, text)
 		}
@@ -46,6 +51,26 @@ func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 	}
 	SyncName(path)
 	return nil
+}
+
+// createBeside makes the temporary file that is to replace path. Members that share a key file
+// write it at the same time, so a writer that finds the usual name taken uses a random one.
+func createBeside(path string, mode os.FileMode) (*os.File, error) {
+	const onlyNew = os.O_WRONLY | os.O_CREATE | os.O_EXCL
+	usual := path + ".compact"
+	f, err := os.OpenFile(usual, onlyNew, mode)
+	if !errors.Is(err, os.ErrExist) {
+		return f, err
+	}
+	if taken, statErr := os.Lstat(usual); statErr == nil {
+		if taken.IsDir() { // no writer has made it
+			return nil, err
+		}
+		if time.Since(taken.ModTime()) > leftoverAge {
+			os.Remove(usual)
+		}
+	}
+	return os.OpenFile(usual+"."+rand.Text(), onlyNew, mode)
 }
 
 // overwrite covers the old text in one write, with line ends behind a shorter text. So the file is never empty.
