@@ -225,6 +225,19 @@ func TestIdentityPrintsNoSecret(t *testing.T) {
 	}
 }
 
+func TestIdentityFileWhoseNameLooksLikeAKeyCanBeMade(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const name = "cluster-authority-prod" // also 16 bytes in base64
+	if _, err := memberlist.IdentityFile(name); !strings.Contains(nodetest.ErrorText(err), "begin a relative path with ./") {
+		t.Errorf("the error shows no way out: %v", err)
+	}
+	for _, path := range []string{"./" + name, name} {
+		if _, err := memberlist.IdentityFile(path); err != nil {
+			t.Errorf("%s: %v", path, err)
+		}
+	}
+}
+
 func TestIdentityFileSaysWhatIsWrongAndPrintsNoKey(t *testing.T) {
 	t.Chdir(t.TempDir())
 	id, err := memberlist.IdentityFile("good")
