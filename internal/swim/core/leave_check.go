@@ -14,7 +14,7 @@ import (
 //	├──── ping b ─────────── ping b ──────────┤ two ack timeouts, a second at most
 //	            alive b, newer ──► b stays
 //
-// Only a few nodes send the first ping. The others wait one GossipInterval longer, and
+// Only a few nodes send the first ping. The others wait one gossipTick longer, and
 // usually hear the refutation before they would ask. They do not ask an unheard member at all,
 // because a non-member could invent members that leave, and make all nodes ping one address.
 // For an exception see mayAskUnheard.
@@ -57,7 +57,7 @@ type leaveCheck struct {
 // leave message cost the same in a cluster of any size. The exception is exitCheck, in which all members ask.
 const leaveCheckers = 4
 
-// maxLeaveCheckTime is how long a member can have to refute, besides the GossipInterval. A process
+// maxLeaveCheckTime is how long a member can have to refute, besides the gossipTick. A process
 // often ends at once, and the program should not see it for long after that.
 const maxLeaveCheckTime = time.Second
 
@@ -88,7 +88,7 @@ func (c *Core) hearLeave(now time.Time, m *member, incarnation uint32, sender ne
 	if mustAsk || (drawnToAsk && c.mayAsk(now, m)) {
 		f.ask(c)
 	} else {
-		f.expires = f.expires.Add(c.p.GossipInterval)
+		f.expires = f.expires.Add(c.gossipTick())
 	}
 	c.timers.Set(now, &f.timer, f.expires.Add(-half))
 	f.startExitCheck(c, now)

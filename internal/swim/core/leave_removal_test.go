@@ -241,3 +241,19 @@ func TestLateLeaveMessageTurnsAFailureIntoALeave(t *testing.T) {
 		t.Errorf("left: %q", got)
 	}
 }
+
+func TestLongGossipIntervalDoesNotDelayALeave(t *testing.T) {
+	for _, interval := range []time.Duration{5 * time.Second, time.Hour} {
+		v := gossipingViewer(leaveDirect + 1)
+		v.p.GossipInterval = interval
+		m := v.table.Named("m1")
+		v.leaveMessageOf("m1", "m2")
+		if detailsOf(m).leaveCheck.seq != 0 {
+			t.Fatal("this node has asked at once, so it does not wait for gossip")
+		}
+		pass(v.Core, v.now, 3*time.Second)
+		if m.State() != swim.Left {
+			t.Errorf("with a GossipInterval of %v, the member is %v", interval, m.State())
+		}
+	}
+}

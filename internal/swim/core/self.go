@@ -190,7 +190,8 @@ func (c *Core) awaitOwnUpdate() swim.Ticket {
 	return wait
 }
 
-// gossipTick is GossipInterval for the waits of Leave and UpdateNode. Some programs set hours to switch gossip off.
+// gossipTick is GossipInterval for the waits of Leave, of UpdateNode and of a leave check.
+// Some programs set hours to switch gossip off.
 func (c *Core) gossipTick() time.Duration { return min(max(0, c.p.GossipInterval), time.Second) }
 
 // shortestDelivery is for the scheduler of a member's host.
