@@ -150,12 +150,7 @@ func (b *Bus) Send(msg []byte) error {
 }
 
 // isShutDown asks the node, because ended is closed a moment after Shutdown has returned.
-func (b *Bus) isShutDown() bool {
-	for _, err := range b.list.FollowMembers(context.Background()) {
-		return err != nil
-	}
-	return true
-}
+func (b *Bus) isShutDown() bool { return layer.Of(b.list).IsShutDown() }
 
 // Stats returns the counters.
 func (b *Bus) Stats() Stats {

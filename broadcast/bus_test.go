@@ -309,3 +309,13 @@ func TestTransportThatBlocksForOneMemberDelaysNoOther(t *testing.T) {
 		time.Sleep(time.Minute)
 	})
 }
+
+// Send asks whether the node still runs, so that question must not copy the member list.
+func TestCheckForShutdownAllocatesNothing(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		bus := c.members[0].Bus
+		if allocations := testing.AllocsPerRun(100, func() { bus.isShutDown() }); allocations > 0 {
+			c.t.Errorf("%v allocations", allocations)
+		}
+	})
+}

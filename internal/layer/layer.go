@@ -61,6 +61,9 @@ func Of(list Memberlist) *Node { return list.forLayer() }
 // ShareState is [pushpull.Exchanger.ShareState].
 func (n *Node) ShareState() { n.pushPull.ShareState() }
 
+// IsShutDown reports whether Shutdown has been called.
+func (n *Node) IsShutDown() bool { return n.life.Closing() }
+
 // GroupContext is [life.Life.GroupContext].
 func (n *Node) GroupContext() (context.Context, context.CancelFunc) { return n.life.GroupContext() }
 
