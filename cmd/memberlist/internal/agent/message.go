@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -89,16 +90,23 @@ func (a *Agent) ask(ctx context.Context, m Message) (iter.Seq[Line], error) {
 	if err != nil {
 		return nil, sendError(err)
 	}
+	unlisted := a.unlisted(m.Members) // the query does not wait for these
 	return func(yield func(Line) bool) {
 		defer response.Close()
 		answers := 0
 		for answer := range response.Answers(ctx) {
 			answers++
+			delete(unlisted, answer.From)
 			if !yield(Line{Event: messageEvent("answer", answer.From, m.Topic, answer.Payload)}) {
 				return
 			}
 		}
 		result := Line{Event: messageEvent("result", "", m.Topic, nil), Missing: response.Missing()}
+		if asked := answers + len(result.Missing); asked > 0 {
+			result.Missing = slices.AppendSeq(result.Missing, maps.Keys(unlisted))
+			slices.Sort(result.Missing)
+			result.Missing = slices.Compact(result.Missing)
+		}
 		response.Close() // closes AckCh
 		for name := range response.AckCh() {
 			if _, found := slices.BinarySearch(result.Missing, name); found {
@@ -114,6 +122,17 @@ func (a *Agent) ask(ctx context.Context, m Message) (iter.Seq[Line], error) {
 			yield(result)
 		}
 	}, nil
+}
+
+// unlisted returns the names that belong to no running member: it has failed or left, or the name is mistyped.
+func (a *Agent) unlisted(names []string) map[string]bool {
+	unlisted := map[string]bool{}
+	for _, name := range names {
+		if _, listed := a.list.Member(name); !listed {
+			unlisted[name] = true
+		}
+	}
+	return unlisted
 }
 
 func (a *Agent) streamQuery(r *http.Request, out *httpapi.Sender) error {
