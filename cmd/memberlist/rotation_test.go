@@ -62,7 +62,8 @@ func TestRotationAndMigrationOfProcesses(t *testing.T) {
 	testkit.Heavy(t)
 	t.Chdir(t.TempDir())
 	t.Setenv("PATH", filepath.Dir(command)+":"+os.Getenv("PATH"))
-	t.Setenv("MEMBERLIST_AGENT", "a")
+	chosen := captures(t, `export MEMBERLIST_AGENT=(\w+)`, shipped(t, "docs/operations.md"))[0]
+	t.Setenv("MEMBERLIST_AGENT", chosen)
 	os.WriteFile("old.key", []byte(testKeys[0]+"\n"), 0o600)
 	os.WriteFile("new.key", []byte(testKeys[1]+"\n"), 0o600)
 	os.WriteFile("agent.json", []byte("{}"), 0o600)
