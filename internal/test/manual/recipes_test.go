@@ -34,3 +34,16 @@ func TestRecipesKeepKeysPrivate(t *testing.T) {
 		}
 	}
 }
+
+// CI runs only the README's copy of the short migration.
+func TestMigrationPageHasTheShortFormOfTheReadme(t *testing.T) {
+	goToTop(t)
+	pages := docs(t)
+	m := regexp.MustCompile(`<!-- recipe: short -->(\n\n(?:    .*\n)+\n)`).FindStringSubmatch(pages["README.md"])
+	if m == nil {
+		t.Fatal("README.md has no short form")
+	}
+	if !strings.Contains(pages["docs/migration.md"], m[1]) {
+		t.Errorf("docs/migration.md lacks these commands:%s", m[1])
+	}
+}
