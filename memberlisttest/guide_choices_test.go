@@ -6,7 +6,7 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// docs/testing.md shows this file.
+// docs/testing.md shows these types, and links to ownDefaults.
 type closer interface {
 	Memberlist() *memberlist.Memberlist
 	Close() error
