@@ -6,7 +6,8 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// docs/testing.md shows these types, and links to ownDefaults.
+// docs/testing.md links to these wrappers, and to ownDefaults. If a constructor returns
+// withoutShutdown{s}, the test finds its service as c.Member("n1").closer.(*service).
 type closer interface {
 	Memberlist() *memberlist.Memberlist
 	Close() error
