@@ -49,7 +49,8 @@ spec:
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
-            # Empty without the feature gate PodTopologyLabelsAdmission.
+            # The downward API cannot read a node's labels. Kubernetes copies this one to the pod
+            # only with the feature gate PodTopologyLabelsAdmission; otherwise it is empty.
             - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
             - {name: XDG_RUNTIME_DIR, value: /run/agent} # a writable directory for the agent's socket
           ports:
