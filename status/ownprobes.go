@@ -25,6 +25,36 @@ type recheck struct {
 	pings int
 }
 
+// slowRun is the slow probes of a member since its last normal one. linkmap.Peer leaves them out of
+// its average.
+type slowRun struct {
+	probes int
+	rtt    time.Duration // of the newest
+}
+
+// lastingRun is how many probes in a row must be slow before a member is shown with their round trip.
+const lastingRun = 3
+
+func (run *slowRun) add(p memberlist.Probe, slow bool) {
+	if slow {
+		run.probes++
+		run.rtt = p.RTT
+	} else if p.Result == memberlist.ProbeFirst {
+		*run = slowRun{}
+	}
+}
+
+// rtt returns the member's average round trip, or the newest one while the path is slow.
+func (r *record) rtt() time.Duration {
+	switch {
+	case r.slow != nil:
+		return r.slow.RTT
+	case r.slowRun.probes >= lastingRun:
+		return r.slowRun.rtt
+	}
+	return r.way.RTT
+}
+
 // probeBacklog is how many probes may wait for probeLoop: those of a ProbeTimeout, with a ProbeInterval of a few milliseconds.
 const probeBacklog = 128
 
@@ -68,7 +98,9 @@ func (s *Server) noteProbe(p memberlist.Probe) *recheck {
 	if r == nil || p.At.Before(r.last().at) {
 		return nil
 	}
-	switch slow := r.way.Add(p); {
+	slow := r.way.Add(p)
+	r.slowRun.add(p, slow)
+	switch {
 	case slow && r.slow == nil:
 		return &recheck{probe: p, addr: r.Addr, usual: r.way.Usual()}
 	case slow:
