@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
@@ -147,10 +148,31 @@ func (c *client) needsAnAgent(ctx context.Context, request string, code int, ref
 // maxAnswer is in bytes. The largest answer is a full probe log, with about 30 MB.
 const maxAnswer = 128 << 20
 
-// read returns a whole answer.
+// read returns a whole answer within -timeout. Some requests wait in a queue of the agent. So after
+// half of that time, read asks for something that never waits, to tell a busy agent from a hung one.
 func (c *client) read(request string, body any) ([]byte, error) {
+	if err := c.connect(); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeoutCause(context.Background(), c.timeout, errTimeout)
 	defer cancel()
+	var responsive atomic.Bool
+	check := time.AfterFunc(c.timeout/2, func() {
+		_, err := c.readWhole(ctx, "GET /v1/info", nil)
+		responsive.Store(err == nil)
+	})
+	defer check.Stop()
+
+	data, err := c.readWhole(ctx, request, body)
+	timedOut := err != nil && ctx.Err() != nil
+	if timedOut && responsive.Load() {
+		text := fmt.Sprintf("the agent at %s is busy (%v); raise -timeout", c.agent, errTimeout)
+		return nil, exitError{exitNoAgent, text}
+	}
+	return data, err
+}
+
+func (c *client) readWhole(ctx context.Context, request string, body any) ([]byte, error) {
 	answer, err := c.open(ctx, request, body)
 	if err != nil {
 		return nil, err
