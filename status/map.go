@@ -18,6 +18,11 @@ type Report struct {
 	Findings []linkmap.Finding `json:"findings"`
 	Coverage linkmap.Coverage  `json:"coverage"`
 
+	// History is how far back the map has the members' probes. A latency that rose before that time
+	// is not found. MoreHistory says that older probes are still being fetched.
+	History     time.Duration `json:"history_ns,omitempty"`
+	MoreHistory bool          `json:"more_history,omitempty"`
+
 	// Unjudged says that the findings of a past time were asked for, and that the map was not collected then.
 	Unjudged bool `json:"unjudged,omitempty"`
 }
@@ -70,7 +75,8 @@ func (s *Server) serveFindings(r *http.Request) (report any, err error) {
 	if p.Err != nil {
 		return nil, p.Err
 	}
-	err = s.view(r.Context(), 0, wait, func(_ *linkmap.Map, found Report) {
+	err = s.view(r.Context(), 0, wait, func(links *linkmap.Map, found Report) {
+		found.History, found.MoreHistory = links.Reach(time.Now())
 		if !at.IsZero() {
 			found.Findings, found.Unjudged = s.collector.past.at(at)
 		}
@@ -108,6 +114,7 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 	var err error
 	read := func(links *linkmap.Map, found Report) {
 		m.Report = found
+		m.History, m.MoreHistory = links.Reach(time.Now())
 		x, err = links.Matrix(v)
 	}
 	return s.compute(r, time.Since(v.From), wait, read, func(*http.Request) (any, error) {

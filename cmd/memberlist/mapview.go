@@ -151,7 +151,7 @@ func (m *mapView) title() string {
 	return fmt.Sprintf("%s in the %s until %s, %s", strings.Replace(m.Show, "p", "P", 1), human.Duration(m.Until.Sub(m.From)), m.Until.Format(time.TimeOnly), probes)
 }
 
-// verdict returns the findings, and how many probe logs were read.
+// verdict returns the findings, and how much of the probe logs was read.
 func (m *mapView) verdict() (lines []string) {
 	for _, f := range m.Findings {
 		lines = append(lines, findingLine(f))
@@ -163,10 +163,27 @@ func (m *mapView) verdict() (lines []string) {
 	if len(m.Coverage.Ambiguous) > 0 {
 		logs += "; left out, because their names have one hash: " + human.Names(m.Coverage.Ambiguous)
 	}
-	if len(lines) == 0 {
-		logs = "no fault found; " + logs
+	if len(lines) > 0 {
+		return append(lines, logs)
 	}
-	return append(lines, logs)
+	lines = []string{"no fault found; " + logs}
+	if m.History > 0 { // an older agent does not send it
+		lines = append(lines, m.historyLine())
+	}
+	return lines
+}
+
+// historyLine says how much history "no fault found" rests on.
+func (m *mapView) historyLine() string {
+	history := m.History
+	if history > time.Minute {
+		history = history.Round(time.Minute)
+	}
+	line := "based on " + human.Duration(history) + " of history"
+	if m.MoreHistory {
+		line += "; for an older slowdown, use -since 6h -timeout 1m"
+	}
+	return line
 }
 
 // picture has a scale that spans at least a factor of four, or 4 % loss, so that noise does not look like a fault.
