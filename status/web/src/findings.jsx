@@ -1,7 +1,10 @@
 // What is broken, in words.
 import { useMemo } from 'preact/hooks';
 import { Problem } from './parts.jsx';
-import { age, clock, count, plain, sentence } from './words.js';
+import { age, clock, count, plain, sentence, span } from './words.js';
+
+// lengthOf writes ns in whole minutes, unless it is less than one.
+const lengthOf = (ns) => span(ns > 60e9 ? Math.round(ns / 60e9) * 60_000 : ns / 1e6);
 
 // summary returns the tone, headline and explanation for a page without findings. Only evidence makes it good.
 function summary({ info, poll, problems, alone, offline, at }) {
@@ -13,7 +16,9 @@ function summary({ info, poll, problems, alone, offline, at }) {
   if (!report || report.coverage.pending > report.coverage.logs) return ['quiet', 'Fetching the members’ probes…'];
   if (problems.length) return ['quiet', 'The probes point to no host, group or link.', 'This member has a problem of its own, so compare the page of another one.'];
   if (at) return ['good', 'No fault was found at that time.'];
-  return ['good', 'No fault found.', `Based on the probes of ${count(report.coverage.logs, 'member')}.`];
+  const history = report.history_ns ? `, with ${lengthOf(report.history_ns)} of history` : '';
+  const basis = `Based on the probes of ${count(report.coverage.logs, 'member')}${history}.`;
+  return report.more_history ? ['quiet', 'No fault found so far.', basis] : ['good', 'No fault found.', basis];
 }
 
 export function Findings(props) {
@@ -35,6 +40,7 @@ export function Findings(props) {
         {!findings.length && <li class={`summary state ${tone}`}><p><b>{headline}</b> <span class="quiet">{more}</span></p></li>}
       </ul>
       <Problem error={poll.error} />
+      {!at && poll.data?.more_history && <p class="note">Still reading the history. A slowdown that began earlier may yet appear.</p>}
       {poll.data && <Coverage {...poll.data.coverage} />}
     </section>
   );

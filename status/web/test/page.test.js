@@ -281,6 +281,19 @@ suite('five members without tags and with long names', () => fixture(5, 0, '1s',
     })),
   });
 
+  visit('the page says while it still reads history', 'open/', async (page) => {
+    await see(page, '.summary.quiet', 'No fault found so far. Based on the probes of 5 members, with 10m of history.');
+    await see(page, '.findings .note', 'Still reading the history');
+    await accessible(page);
+    page.history = { history_ns: 6 * 3600e9 };
+    await see(page, '.summary.good', 'No fault found. Based on the probes of 5 members, with 6h of history.');
+    assert.equal(await page.locator('.findings .note').count(), 0);
+  }, {
+    prepare: (page) => page.route(/v1\/findings/, (route) => route.fulfill({
+      json: { findings: [], coverage: { members: 5, logs: 5, pending: 0 }, ...(page.history ?? { history_ns: 597e9, more_history: true }) },
+    })),
+  });
+
   visit('a frozen member shows within three seconds', 'open/', async (page) => {
     await mapHas(page, 5);
     await new Promise((hold) => page.route(/v1\/info/, hold));
