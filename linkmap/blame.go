@@ -141,6 +141,12 @@ func (l *level) linkIndex(prober, target *source) int {
 	return min(a, b)*len(l.places) + max(a, b)
 }
 
+// linkAt returns the link between two groups that has this linkIndex.
+func (l *level) linkAt(i int) link {
+	n := len(l.places)
+	return linkOf(l.places[i/n].Group, l.places[i%n].Group)
+}
+
 // tallies counts the probes of each place, and of each link that has a bad one.
 func (l *level) tallies(probes []observed) (places []tally, links map[int]*tally) {
 	places, links = make([]tally, len(l.places)), map[int]*tally{}

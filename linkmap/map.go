@@ -18,7 +18,7 @@ package linkmap
 //	finding.go, alert.go what is broken, in words; alerts
 //	down.go, blame.go    failed members; the likeliest cause of lost pings
 //	direction.go         whether pings or acks are lost
-//	slow.go              usual ranges, and links that leave them
+//	usual.go, slow.go    usual ranges; links and hosts that leave them
 //	peer.go              what a node's own probes say about one member
 
 import (

@@ -52,7 +52,7 @@ func (m *Map) links(from, until tick) map[link]Cell {
 	cells := map[link]Cell{}
 	for i := range n * n {
 		if probes := b.bin(i); len(probes) > 0 {
-			cells[linkOf(l.places[i/n].Group, l.places[i%n].Group)] = cellOf(m.epoch, probes)
+			cells[l.linkAt(i)] = cellOf(m.epoch, probes)
 		}
 	}
 	return cells
@@ -73,7 +73,8 @@ type usualRanges struct {
 type slowLink struct {
 	Cell
 	since, last time.Time
-	episode     int // links that became slow together have one number; 0 while it is too early to tell
+	episode     int  // links that became slow together have one number; 0 while it is too early to tell
+	doubted     bool // a slow host may explain it, so this judgement must find it slow without that host
 }
 
 // slowPeriod is a past time in which a link was reported as slow. That time does not count as usual, because it would
@@ -96,50 +97,6 @@ const (
 	newNormal = 6 * time.Hour
 )
 
-// learnUsual computes the ranges from the medians of slots of ten minutes. In the first hour the slots are shorter.
-func (m *Map) learnUsual(now time.Time) {
-	u := &m.usual
-	if age := now.Sub(u.learned); age < u.slot && (!u.outdated || age < 10*time.Second) {
-		return
-	}
-	oldest := m.tick(now)
-	for _, s := range m.sources {
-		if len(s.sent) > 0 {
-			oldest = min(oldest, s.sent[0].at)
-		}
-	}
-	u.learned, u.outdated, u.slot = now, false, min(max(now.Sub(m.time(oldest))/6, 2*time.Second), keptWhole)
-	medians := map[link][]time.Duration{}
-	// The last window is left out, or a young map would learn a fault before it has judged it.
-	for until := m.tick(now.Add(-max(u.slot, window*m.o.Interval))); until > max(oldest, m.tick(now.Add(-keptThin))); until -= ticks(u.slot) {
-		cells := m.links(until-ticks(u.slot), until)
-		for _, e := range u.ended {
-			if e.from < until && until-ticks(u.slot) < e.until {
-				cells[e.link] = Cell{}
-			}
-		}
-		for l, c := range cells {
-			medians[l] = append(medians[l], c.P50)
-		}
-	}
-	ranges := map[link]Range{}
-	for _, s := range m.sources {
-		if s.slow { // some links have no probes but those of s
-			for _, g := range m.groups() {
-				ranges[linkOf(s.Group, g)] = u.ranges[linkOf(s.Group, g)]
-			}
-		}
-	}
-	for l := range medians {
-		if s := u.slow[l]; s != nil && now.Sub(s.since) < newNormal {
-			ranges[l] = u.ranges[l]
-		} else {
-			ranges[l] = cmp.Or(rangeOf(medians[l]), u.ranges[l])
-		}
-	}
-	u.ranges = ranges
-}
-
 // findSlowLinks returns a finding for each episode.
 func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
 	u := &m.usual
@@ -148,11 +105,15 @@ func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
 		if c.Samples >= slowSamples && c.Unusual() {
 			s := cmp.Or(u.slow[l], &slowLink{since: now})
 			s.Cell, s.last, u.slow[l] = c, now, s
+			s.doubted = false
 		}
 	}
 	// With shorter intervals the same number of probes takes less time.
 	scale := min(1, m.o.Interval.Seconds())
 	maps.DeleteFunc(u.slow, func(l link, s *slowLink) bool {
+		if s.doubted {
+			return true
+		}
 		if s.episode == 0 {
 			return s.last.Before(now)
 		}
@@ -187,6 +148,16 @@ func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
 		found = append(found, f)
 	}
 	return found
+}
+
+// doubtLinksOf is called when a host of that group is first named as slow. Its probes may be all
+// that made the group's links slow, and such a link must not stay a finding for normalAfter.
+func (u *usualRanges) doubtLinksOf(group string) {
+	for l, s := range u.slow {
+		if l[0] == group || l[1] == group {
+			s.doubted = true
+		}
+	}
 }
 
 // episodeFor returns the newest episode that began at about the same time as l or has one of its groups, or a new one.
@@ -268,6 +239,9 @@ func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 		host.slow = wasQuick(host)
 		if !host.slow {
 			continue
+		}
+		if m.alerts[slowHostID(host)] == nil {
+			m.usual.doubtLinksOf(host.Group)
 		}
 		f.ID, f.Symptom, f.Since = slowHostID(host), Slow, m.time(during[0].at)
 		slow := slices.DeleteFunc(during, func(o observed) bool { return !o.bad })

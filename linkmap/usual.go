@@ -1,0 +1,201 @@
+package linkmap
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/probelog"
+)
+
+const (
+	// The history is cut into slots of longestSlot. A short history is cut into fewestSlots, so
+	// that a fault of a few minutes leaves enough slots from before it.
+	longestSlot  = 10 * time.Minute
+	shortestSlot = 2 * time.Second
+	fewestSlots  = 12
+
+	// medianSamples is how many round trips a median needs.
+	medianSamples = 5
+)
+
+// linkSlot describes the round trips of one link in one slot of the history.
+type linkSlot struct {
+	from          tick
+	p50, p60, p75 time.Duration
+}
+
+// learnUsual computes the usual range of each link, which is where its median round trip has been
+// in the last day. It cuts the history into slots, and takes the range of their medians.
+//
+// A fault must not become usual while it is younger than newNormal. So a link that is known to be
+// slow keeps its range, and beforeRise leaves out a fault that began before the map was made.
+func (m *Map) learnUsual(now time.Time) {
+	u := &m.usual
+	if !u.outdated && now.Sub(u.learned) < u.slot {
+		return
+	}
+	oldest := m.oldestProbe(now)
+	history := now.Sub(m.time(oldest))
+	u.slot = min(max(history/fewestSlots, shortestSlot), longestSlot)
+
+	ranges := m.rangesOfSlowHosts()
+	for l, slots := range m.slotsByLink(now, oldest) {
+		ranges[l] = u.ranges[l]
+		if u.keepsRange(now, l) {
+			continue
+		}
+		slots = beforeRise(slots, m.tick(now.Add(-newNormal)))
+		ranges[l] = cmp.Or(rangeOfSlots(slots), u.ranges[l]) // too few slots change nothing
+	}
+	u.ranges = ranges
+	u.learned = now
+	u.outdated = false
+}
+
+// oldestProbe returns the time of the oldest probe, or now if the map has none.
+func (m *Map) oldestProbe(now time.Time) tick {
+	oldest := m.tick(now)
+	for _, s := range m.sources {
+		if len(s.sent) > 0 {
+			oldest = min(oldest, s.sent[0].at)
+		}
+	}
+	return oldest
+}
+
+// rangesOfSlowHosts returns the present ranges of all links of the groups that have a slow host.
+// The probes of such a host do not count, and a link that has no others would lose its range.
+func (m *Map) rangesOfSlowHosts() map[link]Range {
+	ranges := map[link]Range{}
+	for _, s := range m.sources {
+		if !s.slow {
+			continue
+		}
+		for _, group := range m.groups() {
+			l := linkOf(s.Group, group)
+			ranges[l] = m.usual.ranges[l]
+		}
+	}
+	return ranges
+}
+
+// keepsRange reports whether a link is slow, so that its range must stay as it is.
+func (u *usualRanges) keepsRange(now time.Time, l link) bool {
+	s := u.slow[l]
+	if s == nil {
+		return false
+	}
+	if s.episode == 0 && u.outdated {
+		return false // it is not reported yet, and the older probes may show that it is usual
+	}
+	return now.Sub(s.since) < newNormal
+}
+
+// slotsByLink returns the slots of each link that has round trips, the newest first. A slot with
+// too few for a median is joined with the one before it. It leaves out the probes of slow hosts,
+// and the slots in which a link was reported as slow.
+func (m *Map) slotsByLink(now time.Time, oldest tick) map[link][]linkSlot {
+	u := &m.usual
+	groups := m.groupLevel(maxDepth)
+	codes := make([][]uint8, len(groups.places)*len(groups.places)) // by linkIndex; not in a slot yet
+	slots := map[link][]linkSlot{}
+
+	// The last window is left out, or a young map would learn a fault before it has judged it.
+	newest := m.tick(now.Add(-max(u.slot, window*m.o.Interval)))
+	oldest = max(oldest, m.tick(now.Add(-keptThin)))
+	for until := newest; until > oldest; until -= ticks(u.slot) {
+		from := until - ticks(u.slot)
+		m.each(from, until, func(prober, target *source, p *probe) {
+			if p.result == probelog.First && !prober.slow && !target.slow {
+				i := groups.linkIndex(prober, target)
+				codes[i] = append(codes[i], p.value)
+			}
+		})
+		wasSlow := u.slowBetween(from, until)
+		for i := range codes {
+			if len(codes[i]) == 0 {
+				continue
+			}
+			l := groups.linkAt(i)
+			found := slots[l]
+			if wasSlow[l] {
+				codes[i] = codes[i][:0]
+			} else if len(codes[i]) >= medianSamples {
+				found = append(found, slotOf(from, codes[i]))
+				codes[i] = codes[i][:0]
+			}
+			slots[l] = found
+		}
+	}
+	return slots
+}
+
+// slowBetween returns the links that were reported as slow in that time, and have recovered.
+func (u *usualRanges) slowBetween(from, until tick) map[link]bool {
+	links := map[link]bool{}
+	for _, e := range u.ended {
+		if e.from < until && from < e.until {
+			links[e.link] = true
+		}
+	}
+	return links
+}
+
+// slotOf describes round trips, and sorts their codes.
+func slotOf(from tick, codes []uint8) linkSlot {
+	slices.Sort(codes)
+	return linkSlot{
+		from: from,
+		p50:  percentile(codes, 50, medianSamples),
+		p60:  percentile(codes, 60, medianSamples),
+		p75:  percentile(codes, 75, medianSamples),
+	}
+}
+
+// beforeRise leaves out the newest slots for as long as they are far slower than the quickest one.
+// If that goes on back to limit, or to the oldest slot, the link was always so, and all slots stay.
+//
+//	p75   100 ms         ┌──────────
+//	        1 ms  ───────┘
+//	              ├ kept ┤         now
+//
+// It looks at p75 and not at the median, because one slow host of four has half of the probes. The
+// median of such a link is quick in some slots and slow in others.
+func beforeRise(slots []linkSlot, limit tick) []linkSlot {
+	recent := slots
+	if i := slices.IndexFunc(slots, func(s linkSlot) bool { return s.from < limit }); i >= 0 {
+		recent = slots[:i]
+	}
+	if len(recent) == 0 {
+		return slots
+	}
+	quickest := slices.MinFunc(recent, func(a, b linkSlot) int { return cmp.Compare(a.p50, b.p50) })
+	far := Range{High: quickest.p50}.far()
+	lastQuick := slices.IndexFunc(recent, func(s linkSlot) bool { return s.p75 <= far })
+	if lastQuick < 0 {
+		return slots
+	}
+	return slots[lastQuick:]
+}
+
+// rangeOfSlots returns the range of the slots' medians, or zero if there are too few.
+//
+// If nearly half of a link's probes always go to distant hosts, its median can jump to their round
+// trip at any time. Then p60 is far above the medians in most slots, and the range includes it.
+func rangeOfSlots(slots []linkSlot) Range {
+	var p50s, p60s []time.Duration
+	for _, s := range slots {
+		p50s = append(p50s, s.p50)
+		p60s = append(p60s, s.p60)
+	}
+	usual := rangeOf(p50s)
+	if usual == (Range{}) {
+		return usual
+	}
+	slices.Sort(p60s)
+	if typical := p60s[len(p60s)/2]; typical > usual.far() {
+		usual.High = rangeOf(p60s).High
+	}
+	return usual
+}
