@@ -17,12 +17,16 @@ const (
 
 	// medianSamples is how many round trips a median needs.
 	medianSamples = 5
+
+	// distantShare is the share of a link's probes from which on distant hosts can decide its median.
+	distantShare = 0.35
 )
 
-// linkSlot describes the round trips of one link in one slot of the history.
+// linkSlot has the round trips of one link in one slot of the history.
 type linkSlot struct {
-	from          tick
-	p50, p60, p75 time.Duration
+	from     tick
+	codes    []uint8 // sorted
+	p50, p75 time.Duration
 }
 
 // learnUsual computes the usual range of each link, which is where its median round trip has been
@@ -142,14 +146,14 @@ func (u *usualRanges) slowBetween(from, until tick) map[link]bool {
 	return links
 }
 
-// slotOf describes round trips, and sorts their codes.
 func slotOf(from tick, codes []uint8) linkSlot {
+	codes = slices.Clone(codes)
 	slices.Sort(codes)
 	return linkSlot{
-		from: from,
-		p50:  percentile(codes, 50, medianSamples),
-		p60:  percentile(codes, 60, medianSamples),
-		p75:  percentile(codes, 75, medianSamples),
+		from:  from,
+		codes: codes,
+		p50:   percentile(codes, 50, medianSamples),
+		p75:   percentile(codes, 75, medianSamples),
 	}
 }
 
@@ -181,21 +185,29 @@ func beforeRise(slots []linkSlot, limit tick) []linkSlot {
 
 // rangeOfSlots returns the range of the slots' medians, or zero if there are too few.
 //
-// If nearly half of a link's probes always go to distant hosts, its median can jump to their round
-// trip at any time. Then p60 is far above the medians in most slots, and the range includes it.
+// If many of a link's probes always go to distant hosts, its median can jump to their round trip
+// at any time. Then the range includes that round trip.
 func rangeOfSlots(slots []linkSlot) Range {
-	var p50s, p60s []time.Duration
+	var p50s, p75s []time.Duration
 	for _, s := range slots {
 		p50s = append(p50s, s.p50)
-		p60s = append(p60s, s.p60)
+		p75s = append(p75s, s.p75)
 	}
 	usual := rangeOf(p50s)
-	if usual == (Range{}) {
-		return usual
-	}
-	slices.Sort(p60s)
-	if typical := p60s[len(p60s)/2]; typical > usual.far() {
-		usual.High = rangeOf(p60s).High
+	if usual.High > 0 && shareAbove(slots, usual.far()) >= distantShare {
+		usual.High = rangeOf(p75s).High
 	}
 	return usual
+}
+
+// shareAbove returns the share of the round trips that are longer than limit.
+func shareAbove(slots []linkSlot, limit time.Duration) float64 {
+	highest := probelog.Code(limit)
+	var above tally
+	for _, s := range slots {
+		for _, code := range s.codes {
+			above.add(code > highest)
+		}
+	}
+	return above.share()
 }
