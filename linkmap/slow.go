@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/probelog"
 )
@@ -39,18 +40,24 @@ type link [2]string
 
 func linkOf(a, b string) link { return link{min(a, b), max(a, b)} }
 
+// linkBins sorts the probes by the linkIndex of their groups. It leaves out those from and to the
+// members for which skip returns true.
+func (m *Map) linkBins(groups *level, from, until tick, skip func(*source) bool) bins {
+	n := len(groups.places)
+	return m.sortInto(n*n, from, until, func(prober, target *source, _ tick) int {
+		if skip(prober) || skip(target) {
+			return -1
+		}
+		return groups.linkIndex(prober, target)
+	})
+}
+
 // links returns the probes of each link that has some, in both directions together.
 func (m *Map) links(from, until tick) map[link]Cell {
 	l := m.groupLevel(maxDepth)
-	n := len(l.places)
-	b := m.sortInto(n*n, from, until, func(prober, target *source, _ tick) int {
-		if prober.slow || target.slow {
-			return -1
-		}
-		return l.linkIndex(prober, target)
-	})
+	b := m.linkBins(&l, from, until, func(s *source) bool { return s.slow })
 	cells := map[link]Cell{}
-	for i := range n * n {
+	for i := range b.ends {
 		if probes := b.bin(i); len(probes) > 0 {
 			cells[l.linkAt(i)] = cellOf(m.epoch, probes)
 		}
@@ -97,16 +104,97 @@ const (
 	newNormal = 6 * time.Hour
 )
 
+// A link between small groups gets fewer than slowSamples in a window. It is slow if its newest
+// slowRun round trips are all clearly too slow. The search for them goes back for runWindows.
+const (
+	slowRun    = 10
+	runWindows = 15
+)
+
+// slowCells returns the newest probes of each link that is above its usual range now.
+func (m *Map) slowCells(now time.Time) map[link]Cell {
+	groups := m.groupLevel(maxDepth)
+	from := m.tick(now.Add(-window*m.o.Interval - m.period()/2))
+	recent := m.linkBins(&groups, from, m.tick(now), slowOrLeft)
+	slow := map[link]Cell{}
+	var runs []run
+	for i := range recent.ends {
+		if len(recent.bin(i)) == 0 {
+			continue
+		}
+		l := groups.linkAt(i)
+		c := cellOf(m.epoch, recent.bin(i))
+		c.Usual = m.usual.ranges[l]
+		switch {
+		case c.Usual.High == 0: // not known yet
+		case c.Samples >= slowSamples && c.Unusual():
+			slow[l] = c
+		case c.Samples < slowSamples && c.Last > c.Usual.far():
+			runs = append(runs, run{index: i, usual: c.Usual})
+		}
+	}
+	m.followRuns(runs, &groups, recent, from)
+	for _, r := range runs {
+		if len(r.probes) == slowRun {
+			c := cellOf(m.epoch, r.probes)
+			c.Usual = r.usual
+			slow[groups.linkAt(r.index)] = c
+		}
+	}
+	return slow
+}
+
+// slowOrLeft reports whether a member's probes say nothing about its links now. Members whose groups
+// have left share one group, although some were near and others distant.
+func slowOrLeft(s *source) bool { return s.slow || s.State == memberlist.StateLeft }
+
+// run has the newest round trips of a link, for as long as they are clearly too slow.
+type run struct {
+	index  int // the linkIndex
+	usual  Range
+	probes []probe
+	ended  bool // it has met a quicker round trip, or has slowRun probes
+}
+
+// followRuns extends the runs with the bins of the last window, which begins at from. Then it goes
+// back window by window until all runs have ended.
+func (m *Map) followRuns(runs []run, groups *level, b bins, from tick) {
+	for range runWindows {
+		for i := range runs {
+			runs[i].extend(b.bin(runs[i].index))
+		}
+		if !slices.ContainsFunc(runs, func(r run) bool { return !r.ended }) {
+			return
+		}
+		until := from
+		from -= ticks(window * m.o.Interval)
+		b = m.linkBins(groups, from, until, slowOrLeft)
+	}
+}
+
+// extend adds probes that are older than those of the run. It sorts them.
+func (r *run) extend(older []probe) {
+	slices.SortStableFunc(older, func(a, b probe) int { return cmp.Compare(b.at, a.at) })
+	for _, p := range older {
+		if r.ended || p.result != probelog.First {
+			continue
+		}
+		if probelog.RTT(p.value) <= r.usual.far() {
+			r.ended = true
+			return
+		}
+		r.probes = append(r.probes, p)
+		r.ended = len(r.probes) == slowRun
+	}
+}
+
 // findSlowLinks returns a finding for each episode.
 func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
 	u := &m.usual
-	for l, c := range m.links(m.tick(now.Add(-window*m.o.Interval-m.period()/2)), m.tick(now)) {
-		c.Usual = u.ranges[l]
-		if c.Samples >= slowSamples && c.Unusual() {
-			s := cmp.Or(u.slow[l], &slowLink{since: now})
-			s.Cell, s.last, u.slow[l] = c, now, s
-			s.doubted = false
-		}
+	for l, c := range m.slowCells(now) {
+		s := cmp.Or(u.slow[l], &slowLink{since: now})
+		s.Cell, s.last, u.slow[l] = c, now, s
+		s.doubted = false
 	}
 	// With shorter intervals the same number of probes takes less time.
 	scale := min(1, m.o.Interval.Seconds())

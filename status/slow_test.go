@@ -141,6 +141,7 @@ var slowPlaces = []slowPlace{
 	{layout{7, 1, 0}, "host", "slow host[n1]"},
 	{layout{7, 1, 0}, "network", "slow link[r0] [r0]"},
 	{layout{8, 8, 0}, "host", "slow host[n1]"},
+	{layout{8, 8, 0}, "network", "slow network[]"},
 	{layout{12, 3, 3}, "host", "slow host[n1]"},
 	{layout{12, 3, 3}, "zone", "slow group[z1/r1]"},
 	{layout{12, 3, 3}, "network", "slow network[]"},
@@ -176,6 +177,24 @@ func TestLongLookNamesWhatBecameSlowHoursAgo(t *testing.T) {
 				for range 6 { // the same map goes on
 					time.Sleep(30 * time.Second)
 					c.expect(usualLook, tt.want, 0)
+				}
+			})
+		})
+	}
+}
+
+func TestSlowZoneOfSmallRacksRaisesOneAlert(t *testing.T) {
+	layouts := []layout{{9, 9, 3}, {24, 24, 3}, {40, 21, 3}}
+	for _, l := range testkit.Sample(t, layouts, layouts[:1]) {
+		t.Run(l.String(), func(t *testing.T) {
+			atSite(t, l, status.MapAlways, func(t *testing.T, c *site) {
+				time.Sleep(6 * time.Minute)
+				c.setLatency("zone", slowPacket)
+				time.Sleep(3 * time.Minute)
+				c.expect(usualLook, "slow group[z1]", 0)
+				got := c.events("trouble", "recovered")
+				if len(got) != 1 || !strings.HasPrefix(got[0], "trouble: group z1 is slow") {
+					t.Errorf("events: %q", got)
 				}
 			})
 		})
