@@ -33,7 +33,9 @@ func rangeOf(medians []time.Duration) Range {
 }
 
 // far returns the round trip that is clearly too slow. A link above it is reported without waiting for slowAfter.
-func (r Range) far() time.Duration { return 2*r.High + 5*time.Millisecond }
+func (r Range) far() time.Duration { return farAbove(r.High) }
+
+func farAbove(rtt time.Duration) time.Duration { return 2*rtt + 5*time.Millisecond }
 
 // link is two groups in alphabetical order. They may be the same.
 type link [2]string

@@ -266,6 +266,24 @@ func TestOldFaultIsNamedOnceItsBeginningIsFetched(t *testing.T) {
 	}
 }
 
+// More than a quarter of the round trips were always far above the median.
+func TestRiseIsFoundBesideADistantHost(t *testing.T) {
+	c := newLogs(6, 1, 1)
+	var delay time.Duration
+	c.trip = func(a, b int) time.Duration {
+		if inHost1(a) || inHost1(b) {
+			return delay + 20*quickTrip
+		}
+		return delay + quickTrip
+	}
+	c.run(10 * time.Minute)
+	delay = slowTrip
+	c.run(3 * time.Minute)
+	if found := c.firstLook(); found != "link[z0/r0] [z0/r0]" {
+		t.Errorf("%q", found)
+	}
+}
+
 func TestHostTakesThePlaceOfItsLinksIfItsLogComesLate(t *testing.T) {
 	c := newLogs(6, 6, 1)
 	c.run(10 * time.Minute)

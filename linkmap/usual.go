@@ -157,15 +157,15 @@ func slotOf(from tick, codes []uint8) linkSlot {
 	}
 }
 
-// beforeRise leaves out the newest slots for as long as they are far slower than the quickest one.
-// If that goes on back to limit, or to the oldest slot, the link was always so, and all slots stay.
+// beforeRise leaves out the newest slots for as long as they are far slower than the quickest ones.
+// It compares only the slots from limit on, so an older rise counts as usual.
 //
-//	p75   100 ms         ┌──────────
-//	        1 ms  ───────┘
-//	              ├ kept ┤         now
+//	100 ms          ┌──────────
+//	  1 ms  ────────┘
+//	        ├ kept ─┤         now
 //
-// It looks at p75 and not at the median, because one slow host of four has half of the probes. The
-// median of such a link is quick in some slots and slow in others.
+// It looks at p75 too, because one slow host of four has half of the probes. The median of such a
+// link is quick in some slots and slow in others.
 func beforeRise(slots []linkSlot, limit tick) []linkSlot {
 	recent := slots
 	if i := slices.IndexFunc(slots, func(s linkSlot) bool { return s.from < limit }); i >= 0 {
@@ -174,9 +174,14 @@ func beforeRise(slots []linkSlot, limit tick) []linkSlot {
 	if len(recent) == 0 {
 		return slots
 	}
-	quickest := slices.MinFunc(recent, func(a, b linkSlot) int { return cmp.Compare(a.p50, b.p50) })
-	far := Range{High: quickest.p50}.far()
-	lastQuick := slices.IndexFunc(recent, func(s linkSlot) bool { return s.p75 <= far })
+	lowestP50, lowestP75 := recent[0].p50, recent[0].p75
+	for _, s := range recent {
+		lowestP50 = min(lowestP50, s.p50)
+		lowestP75 = min(lowestP75, s.p75)
+	}
+	lastQuick := slices.IndexFunc(recent, func(s linkSlot) bool {
+		return s.p50 <= farAbove(lowestP50) && s.p75 <= farAbove(lowestP75)
+	})
 	if lastQuick < 0 {
 		return slots
 	}
