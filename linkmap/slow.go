@@ -309,6 +309,9 @@ func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 		}
 		return 3*oldest.bad < oldest.all
 	}
+	// Without a range a long round trip is no evidence. If it counted as quick, the hosts whose
+	// links have ranges would stand out in a slow network.
+	probes = slices.DeleteFunc(probes, func(o observed) bool { return o.value >= quick && usual(o).High == 0 })
 	for i, o := range probes {
 		probes[i].bad = isSlow(o)
 	}

@@ -284,6 +284,19 @@ func TestRiseIsFoundBesideADistantHost(t *testing.T) {
 	}
 }
 
+// With so many racks, ten minutes of samples give only some of the links a usual range.
+func TestFirstLookBlamesNoHostForASlowNetwork(t *testing.T) {
+	for seed := range uint64(4) {
+		c := newLogs(16, 16, seed)
+		c.run(8 * time.Minute)
+		c.slowDown(everywhere)
+		c.run(3 * time.Minute)
+		if found := c.firstLook(); found != "network[]" {
+			t.Errorf("seed %d: %s", seed, found)
+		}
+	}
+}
+
 func TestHostTakesThePlaceOfItsLinksIfItsLogComesLate(t *testing.T) {
 	c := newLogs(6, 6, 1)
 	c.run(10 * time.Minute)
