@@ -192,6 +192,7 @@ var harmless = map[string]func(c *logs) func(minute int){
 }
 
 func TestHarmlessLatencyIsNoFinding(t *testing.T) {
+	testkit.Slow(t)
 	layouts := [][2]int{{4, 1}, {9, 9}, {3, 1}, {6, 3}, {7, 1}, {12, 3}, {24, 24}, {40, 21}}
 	layouts = testkit.Sample(t, layouts, layouts[:2])
 	for name, prepare := range harmless {

@@ -149,6 +149,7 @@ var slowPlaces = []slowPlace{
 
 // The map is dropped a minute after a request, so each of these requests begins a new one.
 func TestFirstLookNamesWhatBecameSlowMinutesAgo(t *testing.T) {
+	testkit.Slow(t)
 	for _, tt := range testkit.Sample(t, slowPlaces, slowPlaces[:2]) {
 		t.Run(fmt.Sprint(tt.place, " of ", tt.layout), func(t *testing.T) {
 			atSite(t, tt.layout, "", func(t *testing.T, c *site) {
@@ -184,6 +185,7 @@ func TestLongLookNamesWhatBecameSlowHoursAgo(t *testing.T) {
 }
 
 func TestSlowZoneOfSmallRacksRaisesOneAlert(t *testing.T) {
+	testkit.Slow(t)
 	layouts := []layout{{9, 9, 3}, {24, 24, 3}, {40, 21, 3}}
 	for _, l := range testkit.Sample(t, layouts, layouts[:1]) {
 		t.Run(l.String(), func(t *testing.T) {
