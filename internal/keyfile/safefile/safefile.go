@@ -63,11 +63,12 @@ func createBeside(path string, mode os.FileMode) (*os.File, error) {
 		return f, err
 	}
 	if taken, statErr := os.Lstat(usual); statErr == nil {
-		if taken.IsDir() { // no writer has made it
-			return nil, err
-		}
-		if time.Since(taken.ModTime()) > leftoverAge {
-			os.Remove(usual)
+		isLeftover := taken.IsDir() || time.Since(taken.ModTime()) > leftoverAge
+		if isLeftover {
+			removeErr := os.Remove(usual)
+			if removeErr != nil && taken.IsDir() { // somebody's files are in it
+				return nil, err
+			}
 		}
 	}
 	return os.OpenFile(usual+"."+rand.Text(), onlyNew, mode)
