@@ -38,6 +38,7 @@ type restartHiding struct {
 // HideRestarts makes this node treat restarts as hashicorp/memberlist does, for programs that give up locks
 // or move data when a member fails. A killed process that is back within four ProbeIntervals is not reported,
 // and a member that returns is shown at once. A crash is then known after four ProbeIntervals.
+// hashicorp/memberlist waits longer if SuspicionMult is above 4; set RestartTolerance to match that.
 //
 // HideRestarts sets RestartTolerance and FlapHold if they are zero. This tolerance follows later changes of
 // ProbeInterval, unless the program sets another RestartTolerance. Call it before Create, and on all
