@@ -12,7 +12,8 @@ func (s *State) Owner(key string) (owner *Member) {
 	if key == Leadership {
 		return s.Leader
 	}
-	hash, best := Hash(key), uint64(0)
+	hash := Hash(key)
+	best := uint64(0)
 	for _, m := range s.Members {
 		if w := rendezvous.Weight(hash, m.Hash); !m.Standby && (owner == nil || w > best) {
 			owner, best = m, w

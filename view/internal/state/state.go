@@ -129,8 +129,11 @@ func (s *State) Apply(c *Change) *State {
 		return m.In(c.Failed) || m.In(c.Left)
 	})
 	members = members[:min(len(members), MaxMembers)]
-	next.Number, next.Members, next.Size = s.Number+1, members, max(len(members), s.Size-len(c.Left))
-	next.Rules, next.Offset = max(s.Rules, c.Rules), max(s.Offset, c.Offset)
+	next.Number = s.Number + 1
+	next.Members = members
+	next.Size = max(len(members), s.Size-len(c.Left))
+	next.Rules = max(s.Rules, c.Rules)
+	next.Offset = max(s.Offset, c.Offset)
 	for i, m := range members {
 		if m.In(c.Toggled) {
 			members[i] = new(*m)
@@ -196,7 +199,8 @@ func (m *Machine) Apply(e *Entry) {
 	if c, old := e.Change, m.State; c != nil {
 		m.State = old.Apply(c)
 		if len(c.Failed) > 0 || m.State.Lease < old.Lease {
-			m.Wait, m.WaitFor = max(m.Wait, old.Lease), m.State.Number
+			m.Wait = max(m.Wait, old.Lease)
+			m.WaitFor = m.State.Number
 		}
 		for _, s := range c.Seats {
 			m.NextSeat = max(m.NextSeat, s.ID+1)
