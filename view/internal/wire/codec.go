@@ -37,7 +37,8 @@ func encode[T any](head []byte, rules state.Rules, format func(*codec, *T), v *T
 }
 
 func decode[T any](b []byte, rules state.Rules, format func(*codec, *T)) (*T, error) {
-	c, v := codec{b: b, reading: true, rules: rules}, new(T)
+	c := codec{b: b, reading: true, rules: rules}
+	v := new(T)
 	c.require(len(b) <= MaxSize)
 	format(&c, v)
 	if c.bad {
@@ -101,7 +102,8 @@ func number[T ~int | ~int64 | ~uint8 | ~uint64](c *codec, v *T, limit T) {
 	if !c.reading {
 		c.b = binary.AppendUvarint(c.b, uint64(*v))
 	} else if x, n := binary.Uvarint(c.b); c.require(n > 0 && x <= uint64(limit)) {
-		*v, c.b = T(x), c.b[n:]
+		*v = T(x)
+		c.b = c.b[n:]
 	}
 }
 
@@ -113,7 +115,8 @@ func (c *codec) id(v *uint64) {
 	if !c.reading {
 		c.b = binary.BigEndian.AppendUint64(c.b, *v)
 	} else if c.require(len(c.b) >= 8) {
-		*v, c.b = binary.BigEndian.Uint64(c.b), c.b[8:]
+		*v = binary.BigEndian.Uint64(c.b)
+		c.b = c.b[8:]
 	}
 }
 
@@ -143,7 +146,8 @@ func text[T string | []byte](c *codec, s *T, limit int) {
 	if !c.reading {
 		c.b = append(c.b, *s...)
 	} else if c.require(n <= len(c.b)) {
-		*s, c.b = T(c.b[:n:n]), c.b[n:]
+		*s = T(c.b[:n:n])
+		c.b = c.b[n:]
 	}
 }
 

@@ -39,7 +39,8 @@ func (f *File) Encode() []byte {
 
 // DecodeFile reverses Encode.
 func DecodeFile(b []byte) (*File, error) {
-	head, end := len(fileMagic)+1, len(b)-crc32.Size
+	head := len(fileMagic) + 1
+	end := len(b) - crc32.Size
 	switch {
 	case end < head || !bytes.HasPrefix(b, []byte(fileMagic)):
 		return nil, ErrDamaged
