@@ -128,7 +128,8 @@ func (p *pod) mayRun() bool {
 
 // list sends no resourceVersion, so the server answers with the most recent state. All pages are of that moment.
 func (a *account) list(ctx context.Context, server *url.URL, selector string) (names []string, err error) {
-	pods, query := server.JoinPath("api/v1/namespaces", a.namespace, "pods"), url.Values{"labelSelector": {selector}, "limit": {pageSize}}
+	pods := server.JoinPath("api/v1/namespaces", a.namespace, "pods")
+	query := url.Values{"labelSelector": {selector}, "limit": {pageSize}}
 	for range maxPages {
 		pods.RawQuery = query.Encode()
 		p, err := a.get(ctx, pods.String())
