@@ -64,7 +64,8 @@ func (c *cluster) start(ctx context.Context, name string, port int) error {
 	ctx, p.kill = context.WithCancel(ctx)
 	var log bytes.Buffer
 	cmd := exec.CommandContext(ctx, self)
-	cmd.Env, cmd.Stderr = append(os.Environ(), childVar+"="+string(encoded)), &log
+	cmd.Env = append(os.Environ(), childVar+"="+string(encoded))
+	cmd.Stderr = &log
 	p.input, err = cmd.StdinPipe()
 	if err != nil {
 		return err

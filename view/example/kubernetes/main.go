@@ -32,8 +32,10 @@ func run() error {
 		return err
 	}
 	conf := memberlist.DefaultLANConfig()
-	conf.Name, conf.BindAddr = os.Getenv("POD_NAME"), os.Getenv("POD_IP")
-	conf.KeySource, conf.SealPolicy = memberlist.KeyFile("/etc/worker/keys"), memberlist.SealRequired
+	conf.Name = os.Getenv("POD_NAME")
+	conf.BindAddr = os.Getenv("POD_IP")
+	conf.KeySource = memberlist.KeyFile("/etc/worker/keys")
+	conf.SealPolicy = memberlist.SealRequired
 	list, err := memberlist.Create(conf)
 	if err != nil {
 		return err
