@@ -47,7 +47,8 @@ func (c *calls) idle(d *driver) []string {
 	c.mu.Lock()
 	keys := slices.Collect(maps.Keys(c.returned))
 	c.mu.Unlock()
-	rights, now := d.rights.Load(), d.now()
+	rights := d.rights.Load()
+	now := d.now()
 	keys = slices.DeleteFunc(keys, func(key string) bool {
 		_, held := rights.Holds(key, now)
 		return !held

@@ -92,7 +92,8 @@ func (l *link) peerLoop() {
 }
 
 func (l *link) findPeers() (lease time.Duration) {
-	names, suspects := []string{l.name}, map[string]bool{}
+	names := []string{l.name}
+	suspects := map[string]bool{}
 	for _, n := range peek.Members(l.list) {
 		if n.Name != l.name && l.channel.Reaches(n.Name) {
 			names = append(names, n.Name)

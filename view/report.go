@@ -64,7 +64,8 @@ func (r *reporter) status() Status {
 		s.Changes = slices.Clone(r.changes)
 	})
 	if idle := r.calls.idle(r.driver); len(idle) > 0 {
-		s.Idle, s.IdleKeys = len(idle), idle[:min(len(idle), viewstatus.MaxListed)]
+		s.Idle = len(idle)
+		s.IdleKeys = idle[:min(len(idle), viewstatus.MaxListed)]
 	}
 	return s
 }
