@@ -86,8 +86,8 @@ func (l *link) eventLoop() {
 func (l *link) peerLoop() {
 	for l.driver.sleep(l.driver.toFindPeers, nil) {
 		lease := l.findPeers()
-		l.driver.sleep(nil, time.After(lease/300))
-		l.driver.sleep(l.changed, time.After(lease/10))
+		l.driver.sleep(nil, time.After(core.PeerPause(lease)))
+		l.driver.sleep(l.changed, time.After(core.PeerPollInterval(lease)))
 	}
 }
 

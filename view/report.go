@@ -173,7 +173,7 @@ func (r *reporter) report(s Status) {
 		r.warnedExposed = true
 		r.log.Warn("view: the settings allow a second leader", "why", s.Exposed)
 	}
-	if r.noLease.lasts(s.LeaseLeft == 0 && s.Lease > 0, 3*s.Lease) {
+	if r.noLease.lasts(s.LeaseLeft == 0 && s.Lease > 0, core.NoLeaseWarningDelay(s.Lease)) {
 		r.seldom(slog.LevelWarn, "view: no lease", "why", s.NoLease)
 	}
 	if r.idle.lasts(s.Idle > 0, s.Lease) {

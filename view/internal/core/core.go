@@ -13,8 +13,9 @@
 //	lossy.go        it hands over if it loses most packets; members that do get no lease
 //	gate.go         which messages wait for a write
 //	rules.go        standby members and raised tokens, and how a group switches them on
+//	times.go        the times, as fractions of the lease, and the relations that safety rests on
 //
-// All times are fractions of the lease L. view/model has the rules of leases and settling in Promela.
+// view/model has the rules of leases and settling in Promela.
 package core
 
 import (
@@ -79,7 +80,7 @@ func New(conf Config, wall time.Duration) (c *Core, err error) {
 // Advance begins a step.
 func (c *Core) Advance(t Time) {
 	// The monotonic clock may stop while the host is suspended. A holder counts that time too.
-	if jump := t.Wall - c.wall - (origin + t.Mono - c.now); jump > time.Millisecond {
+	if jump := t.Wall - c.wall - (origin + t.Mono - c.now); jump > clockTolerance {
 		c.member.jumped += min(jump, state.MaxLease)
 	}
 	c.now, c.wall = origin+t.Mono, t.Wall
@@ -134,8 +135,8 @@ func (c *Core) Wrote(err error) {
 	if (err == nil) != (c.writeErr == nil) {
 		c.note(Note{Kind: Wrote, Err: err})
 	}
-	c.writeTook = min(c.now-c.writeAt, c.outline.Lease/4)
-	if c.writeTook > c.outline.Lease/10 {
+	c.writeTook = min(c.now-c.writeAt, maxWriteAllowance(c.outline.Lease))
+	if c.writeTook > slowWriteTime(c.outline.Lease) {
 		c.note(Note{Kind: SlowWrite, Took: c.now - c.writeAt})
 	}
 	c.writeErr = err

@@ -7,16 +7,12 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-// crashWindow is in leases. A name that fails twice within it returns only with a process that has run for as long.
-// Otherwise each new process would take the keys, and die before the lease of the last one has ended.
-const crashWindow = 10
-
 // crashes holds the names that have failed lately. Each member keeps them, because each may become the coordinator.
 type crashes map[string]crash
 
 type crash struct {
 	until time.Duration // when the entry ends
-	loops bool
+	loops bool          // the name has failed twice within crashLoopTime
 }
 
 // noteFailures takes the members that a view has expelled.
@@ -24,7 +20,7 @@ func (n *node) noteFailures(names []string) {
 	maps.DeleteFunc(n.crashes, func(_ string, c crash) bool { return c.until <= n.now })
 	for _, name := range names {
 		if _, again := n.crashes[name]; again || len(n.crashes) < state.MaxMembers {
-			n.crashes[name] = crash{n.now + crashWindow*n.outline.Lease, again}
+			n.crashes[name] = crash{n.now + crashLoopTime(n.outline.Lease), again}
 		}
 	}
 }
@@ -45,5 +41,5 @@ func (n *node) onProbation(name string, failsNow bool) bool {
 // isSteadier reports whether this process has just started, and the other one has run for a lease longer. The clock of
 // each process begins at origin.
 func (c *coordinator) isSteadier(p *process) bool {
-	return c.now-origin < crashWindow*c.lease() && p.sent > c.now+c.lease()
+	return c.now-origin < crashLoopTime(c.lease()) && p.sent > c.now+c.lease()
 }

@@ -29,7 +29,7 @@ func (c *coordinator) accuse(gone func(*process) bool) {
 
 // rollCall asks the members that have not spoken since the call began to renew, at growing intervals.
 func (c *coordinator) rollCall() {
-	next := func() time.Duration { return c.calledAt + max(c.lease()/180, (c.calledAt-c.callAt)/3) }
+	next := func() time.Duration { return c.calledAt + rollCallPause(c.lease(), c.calledAt-c.callAt) }
 	if c.now-c.callAt > c.lease() || !c.runBy(next()) {
 		return
 	}
@@ -63,8 +63,8 @@ func (c *coordinator) cut() bool {
 		c.beganAt, c.grewAt, c.callAt, c.calledAt = c.now, c.now, c.now, 0
 	}
 	c.size, c.failed = size, len(change.Failed)
-	calm := c.runBy(max(min(c.grewAt+lease/60, c.beganAt+lease/3), c.viewAt+lease/12))
-	if calm && (!doubt || c.runBy(c.beganAt+lease)) {
+	calm := c.runBy(max(min(c.grewAt+batchPause(lease), c.beganAt+maxBatchTime(lease)), c.viewAt+minViewInterval(lease)))
+	if calm && (!doubt || c.runBy(c.beganAt+maxDoubtTime(lease))) {
 		c.raft.Propose(wire.EncodeEntry(&state.Entry{Change: change}))
 		c.size, c.failed = 0, 0
 	}
@@ -81,7 +81,7 @@ func (c *coordinator) pendingChange() (change *state.Change, size int, doubt boo
 		switch {
 		case !p.member:
 			// A member that cannot write would return to its former epoch at a restart, so it helps to found none.
-			if p.ready && !p.leaving && silence < lease/6 && !(first && p.unfit) && !(p.old && c.state().Rules > state.FirstRules) {
+			if p.ready && !p.leaving && silence < applicantSilence(lease) && !(first && p.unfit) && !(p.old && c.state().Rules > state.FirstRules) {
 				asking = append(asking, p)
 			}
 		case p.leaving:
@@ -90,7 +90,7 @@ func (c *coordinator) pendingChange() (change *state.Change, size int, doubt boo
 			change.Failed = append(change.Failed, p.boot)
 		default:
 			staying = append(staying, p)
-			doubt = doubt || silence > lease/2 || p.spoke < c.callAt
+			doubt = doubt || silence > doubtSilence(lease) || p.spoke < c.callAt
 		}
 	}
 	if len(change.Failed)+len(change.Left) == 0 { // a row of joins must not keep a member on a slow link from its lease

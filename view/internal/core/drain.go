@@ -66,12 +66,12 @@ func (m *member) abstains() bool { return m.stuck() || m.resigned() }
 // For a while, the limit is twice the time that the job took to drain.
 func (m *member) returned(h *hold) {
 	if h.overdue {
-		m.overdue, m.limit = m.overdue-1, max(m.limit, 2*(m.clock()-h.revoked))
+		m.overdue, m.limit = m.overdue-1, max(m.limit, extendedDrain(m.clock()-h.revoked))
 	}
 	if m.clock()-h.revoked > m.drain {
 		m.resetAt = m.clock() + m.limit + relapse
 	}
-	m.renewAt = min(m.renewAt, m.clock()+m.outline.Lease/12) // other members wait for this update
+	m.renewAt = min(m.renewAt, m.clock()+returnReportDelay(m.outline.Lease)) // other members wait for this update
 	m.ending--
 	if m.ending == 0 {
 		m.renewNow()

@@ -7,13 +7,9 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-const (
-	// maxAhead is how far an epoch, which is a time in microseconds, may be ahead of this member's wall clock.
-	maxAhead = 24 * time.Hour
-	// unknownViews is how many views an earlier epoch may have had beyond those that a founder remembers. It
-	// matters only if the founder's wall clock is behind.
-	unknownViews = 100_000
-)
+// unknownViews is how many views an earlier epoch may have had beyond those that a founder
+// remembers. It matters only if the founder's wall clock is behind.
+const unknownViews = 100_000
 
 // hello returns what this member remembers of the group. A voter can know more than it has learned as a member.
 func (c *Core) hello() *wire.Message {
@@ -82,7 +78,7 @@ func (c *Core) found(size int) {
 	first := &state.State{Outline: state.Outline{Rev: 1, Size: size, Settings: c.self.Wants, Seats: []state.Seat{seat}}}
 	log := firstLog(&state.Machine{State: first, NextSeat: 2, Wait: max(first.Lease, c.outline.Lease), WaitFor: 1})
 	// The random part tells two founders of one instant apart. The clock has passed it before the first token is used.
-	c.adopt(max(micros(c.wall), c.epoch+c.outline.Number+unknownViews)+c.rand.Uint64N(micros(first.Lease/2)), &first.Outline)
+	c.adopt(max(micros(c.wall), c.epoch+c.outline.Number+unknownViews)+c.rand.Uint64N(micros(epochSpread(first.Lease))), &first.Outline)
 	c.voter = newVoter(&c.node, seat.ID, log)
 	c.note(Note{Kind: EpochFounded, Epoch: c.epoch})
 }

@@ -47,7 +47,7 @@ func (f *founder) handleReport(m *wire.Message) {
 	if _, known := f.reports[m.From]; known || len(f.reports) < state.MaxMembers {
 		f.reports[m.From] = report{m, f.now}
 	}
-	f.judgeAt = min(f.judgeAt, f.now+f.outline.Lease/60)
+	f.judgeAt = min(f.judgeAt, f.now+judgeDelay(f.outline.Lease))
 	if m.Has(wire.Leased) {
 		f.stuckSince = 0
 		if f.order != nil {
@@ -62,7 +62,7 @@ func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 	if f.order != nil {
 		return f.runOrder(hello)
 	}
-	if !m.served() && f.every(&f.helloAt, lease/6) {
+	if !m.served() && f.every(&f.helloAt, helloInterval(lease)) {
 		f.send(f.peers[0], hello())
 		f.send(f.peers[f.rand.IntN(len(f.peers))], hello()) // it answers if it knows more
 		for _, s := range f.outline.Seats {
@@ -76,10 +76,10 @@ func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 			}
 		}
 	}
-	if len(f.reports) == 0 || !f.every(&f.judgeAt, lease/2) {
+	if len(f.reports) == 0 || !f.every(&f.judgeAt, judgeInterval(lease)) {
 		return 0
 	}
-	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > r.Outline.Lease/2 })
+	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > reportLife(r.Outline.Lease) })
 	if f.roster != nil {
 		return f.judgeByRoster(m)
 	}
@@ -94,7 +94,7 @@ func (f *founder) ask(name string, hello *wire.Message) {
 // runOrder does not take silence for consent, because a firewall may drop only this member's packets.
 func (f *founder) runOrder(hello func() *wire.Message) (size int) {
 	lease, silent := f.outline.Lease, ""
-	if !f.every(&f.helloAt, lease/20) {
+	if !f.every(&f.helloAt, orderAskInterval(lease)) {
 		return 0
 	}
 	for _, name := range f.peers {
@@ -105,10 +105,10 @@ func (f *founder) runOrder(hello func() *wire.Message) (size int) {
 			}
 		}
 	}
-	if waited := f.now - f.order.began; silent == "" && waited >= lease/4 {
+	if waited := f.now - f.order.began; silent == "" && waited >= minOrderTime(lease) {
 		f.endOrder("")
 		return max(1, len(f.helpers()))
-	} else if waited >= 2*lease {
+	} else if waited >= orderTimeout(lease) {
 		f.endOrder(fmt.Sprintf("memberlist lists %q as alive, but it does not answer", silent))
 	}
 	return 0
@@ -132,7 +132,7 @@ func (f *founder) judge() (size int) {
 	switch {
 	case len(seats)-count(seats, f.emptied) <= len(seats)/2: // there is no committee, or it can never decide again
 		return size
-	case absent <= len(seats)/2 && slices.ContainsFunc(slices.Concat(seats, f.outline.Outgoing), f.emptied) && f.now-f.stuckSince > 3*f.outline.Lease:
+	case absent <= len(seats)/2 && slices.ContainsFunc(slices.Concat(seats, f.outline.Outgoing), f.emptied) && f.now-f.stuckSince > stuckCommitteeTimeout(f.outline.Lease):
 		// Voters have lost their state while the committee changed, and the rest cannot elect. The first view
 		// waits until all in sight have given up their seats.
 		return len(f.helpers())

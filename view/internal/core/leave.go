@@ -12,5 +12,5 @@ func (c *Core) LeaveExtension() time.Duration {
 	if !c.outline.Seated(c.self.Disk) {
 		return 0
 	}
-	return max(0, c.member.changedAt+3*c.outline.Lease-c.member.clock())
+	return max(0, c.member.changedAt+voteMoveTimeout(c.outline.Lease)-c.member.clock())
 }

@@ -112,7 +112,7 @@ func (c *coordinator) judgeLoss() {
 // silenceLimit returns for how long a member may be silent before it is expelled. A lossy coordinator may be the cause.
 func (c *coordinator) silenceLimit() time.Duration {
 	if c.now-c.heartbeats.lossyAt < c.lease() {
-		return 2 * c.lease()
+		return lossySilence(c.lease())
 	}
 	return c.lease()
 }

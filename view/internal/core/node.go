@@ -9,9 +9,6 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// origin is the monotonic time at the start. So a time of zero lies more than ten leases in the past.
-const origin = 12 * state.MaxLease
-
 // What exceeds these bounds, because the disk or the log does not answer, is dropped.
 const (
 	maxOutbox = 4 * state.MaxMembers
@@ -45,7 +42,7 @@ type node struct {
 	crashes   crashes
 	dirty     bool          // the file is out of date
 	writeErr  error         // of the last write
-	writeTook time.Duration // the last write, but L/4 at most. Raft's timeouts grow with it, because each vote waits for two writes
+	writeTook time.Duration // the last write, up to maxWriteAllowance. Raft's timeouts grow with it, because each vote waits for two writes
 
 	now, wall time.Duration
 	wake      time.Duration // when Run is due next
@@ -104,7 +101,3 @@ func (n *node) remember(o *state.Outline) {
 		*old = *o
 	}
 }
-
-// Each clock may be 1 % off. So a member counts a lease short, and the coordinator counts it long.
-func short(lease time.Duration) time.Duration { return lease - lease/100 }
-func long(lease time.Duration) time.Duration  { return lease + lease/100 }

@@ -18,9 +18,6 @@ import (
 // Safety rests on step 2: at the moment of that read, no process exists that could keep another epoch running.
 // Step 1 only spares a group that works.
 
-// RosterTimeout limits a read.
-const RosterTimeout = 10 * time.Second
-
 // roster is the last answer of Config.Roster.
 type roster struct {
 	names        []string // sorted; nil if the answer is of no use
@@ -70,19 +67,19 @@ func (c *Core) planRosterRead() {
 		return
 	}
 	if r.reading > 0 {
-		if c.now-r.reading > 2*RosterTimeout {
+		if c.now-r.reading > rosterHangTime {
 			*r = roster{reading: r.reading, problem: "the roster's function has not returned, although its context has ended"}
 		}
 		return
 	}
-	pause := c.outline.Lease * time.Duration(1+len(c.peers)/16)
+	pause := waitingRosterInterval(c.outline.Lease, len(c.peers))
 	switch running := c.member.inRunningGroup(); {
 	case running && r.problem == "":
-		pause *= 100
+		pause = idleRosterInterval(c.outline.Lease, len(c.peers))
 	case running:
-		pause *= 10
+		pause = brokenRosterInterval(c.outline.Lease, len(c.peers))
 	case r.lowestIs(c.self.Name) || c.peers[0] == c.self.Name:
-		pause = c.outline.Lease / 4
+		pause = founderRosterInterval(c.outline.Lease)
 	}
 	r.wanted = r.ended == 0 || c.due(r.ended+pause)
 }
@@ -137,7 +134,7 @@ func (f *founder) judgeByRoster(m *member) int {
 	patience := f.outline.Lease // voters that have just met again may still elect
 	switch {
 	case m.isAnswered(): // a first view is under way, but the roster may be slow
-		patience = 3 * (patience + r.ended - r.began)
+		patience = firstViewTimeout(f.outline.Lease, r.ended-r.began)
 	case count(f.outline.Seats, f.kept) <= len(f.outline.Seats)/2 && !f.justStartedAlone():
 		patience = 0
 	}

@@ -25,7 +25,7 @@ func (c *Core) SetStandby(standby bool) {
 // keys moves on its own, and it is given no further ones. The older release could not hand such jobs over anyway.
 func (m *member) leavesSlowly() bool { return m.leaving && m.clock() >= m.slowAt() }
 
-func (m *member) slowAt() time.Duration { return m.standbyAt + m.outline.Lease/2 }
+func (m *member) slowAt() time.Duration { return m.standbyAt + slowLeaveTime(m.outline.Lease) }
 
 // planSlowLeave makes a renewal due as soon as leavesSlowly holds, because the process may be killed soon.
 func (m *member) planSlowLeave() {

@@ -64,7 +64,7 @@ func (c *coordinator) settle() {
 // pauses between two such results, because each costs a message to every member, and most jobs return at once.
 func (c *coordinator) settlePartly() bool {
 	s := state.Settlement{View: c.state().Number}
-	if c.settled == s.View || !c.runBy(max(c.viewAt, c.partialAt)+c.lease()/12) {
+	if c.settled == s.View || !c.runBy(max(c.viewAt, c.partialAt)+partialSettleInterval(c.lease())) {
 		return false
 	}
 	for _, p := range c.processes {

@@ -134,7 +134,7 @@ func (c *Core) reachOf(seats []state.Seat) reach {
 // few cuts a list down for Status.
 func few(names []string) []string { return names[:min(len(names), viewstatus.MaxListed)] }
 
-func (c *Core) refusesEpoch() bool { return c.now-c.founder.refused.at < 4*c.outline.Lease }
+func (c *Core) refusesEpoch() bool { return c.now-c.founder.refused.at < refusalLife(c.outline.Lease) }
 
 func (c *Core) role() viewstatus.Role {
 	switch {
@@ -192,7 +192,7 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 	case m.standby && m.newest().Rules < state.StandbyRules:
 		return "a member on standby stays outside the view until all members run a release that knows Standby"
 	case m.barred:
-		return fmt.Sprintf("processes with this name have failed repeatedly, so this one returns once it has run for %v", crashWindow*c.outline.Lease)
+		return fmt.Sprintf("processes with this name have failed repeatedly, so this one returns once it has run for %v", crashLoopTime(c.outline.Lease))
 	case m.record == nil && m.clock()-m.goodSince < m.probation:
 		return fmt.Sprintf("this member was expelled, and returns once its renewals have been answered for %v", m.probation)
 	case m.record == nil && slices.ContainsFunc(m.newest().Members, func(other *state.Member) bool { return other.Name == c.self.Name }):
