@@ -6,7 +6,8 @@
 //	rights.go       which keys it holds; drain.go: how its jobs end
 //	founder.go      without a lease it looks for a group, or founds an epoch; roster.go: by the orchestrator's list
 //	voter.go        a few members run Raft; raftlog.go has their log
-//	coordinator.go  Raft's leader grants leases
+//	coordinator.go  Raft's leader coordinates the group
+//	renewal.go      it grants leases
 //	settle.go       it says which view is settled
 //	cut.go          it proposes views; crashloop.go: without names that keep failing
 //	seats.go        it keeps the committee complete
@@ -65,7 +66,9 @@ func New(conf Config, wall time.Duration) (c *Core, err error) {
 	c.member = member{node: &c.node, holds: map[string]*hold{}, standby: conf.Standby, drainer: drainer{drain: conf.Drain, limit: conf.Drain}}
 	c.founder = founder{node: &c.node, expect: conf.Expect, reports: map[string]report{}}
 	if f := conf.Stored; f != nil {
-		c.offset, c.floor, c.restored = f.Offset, f.Floor, f.Seat > 0
+		c.offset = f.Offset
+		c.floor = f.Floor
+		c.restored = f.Seat > 0
 		c.self.Disk = f.Disk
 		if f.Epoch > 0 {
 			c.epoch, c.outline = f.Epoch, f.Outline
@@ -80,10 +83,14 @@ func New(conf Config, wall time.Duration) (c *Core, err error) {
 // Advance begins a step.
 func (c *Core) Advance(t Time) {
 	// The monotonic clock may stop while the host is suspended. A holder counts that time too.
-	if jump := t.Wall - c.wall - (origin + t.Mono - c.now); jump > clockTolerance {
+	now := origin + t.Mono
+	wallPassed := t.Wall - c.wall
+	monoPassed := now - c.now
+	if jump := wallPassed - monoPassed; jump > clockTolerance {
 		c.member.jumped += min(jump, state.MaxLease)
 	}
-	c.now, c.wall = origin+t.Mono, t.Wall
+	c.now = now
+	c.wall = t.Wall
 	c.member.expire()
 }
 
@@ -109,7 +116,9 @@ func (c *Core) Run() time.Duration {
 func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 	c.dirty = c.dirty && c.self.Durable
 	if c.needsWrite() {
-		c.writeAt, c.dirty, c.gate.writing = c.now, false, new(c.summary())
+		c.writeAt = c.now
+		c.dirty = false
+		c.gate.writing = new(c.summary())
 		file = &wire.File{Name: c.self.Name, Disk: c.self.Disk, Epoch: c.epoch, Outline: c.outline, Offset: c.offset, Floor: c.floor}
 		if c.voter != nil {
 			file.Seat = c.voter.seat
@@ -198,7 +207,10 @@ func (c *Core) withVoter(f func(*voter)) {
 		return
 	}
 	if err := guard(func() { f(c.voter) }); err != nil {
-		c.voter, c.self.Disk, c.dirty, c.outbox = nil, c.rand.Uint64(), true, nil
+		c.voter = nil
+		c.self.Disk = c.rand.Uint64()
+		c.dirty = true
+		c.outbox = nil
 		c.gate.later = nil
 		c.note(Note{Kind: RaftFailed, Err: err, Restored: c.restored && !errors.As(err, new(runtime.Error))})
 		c.restored = false

@@ -12,9 +12,37 @@ import (
 // burst is the changes that wait for the next view. That view waits until no member is in doubt, and until no more
 // changes come. These are the two watermarks of Rapid (Suresh and others, ATC 2018), in time instead of counts.
 type burst struct {
-	beganAt, grewAt  time.Duration
-	size, failed     int
+	size    int           // how many changes wait; 0 between bursts
+	failed  int           // how many of these are failures
+	beganAt time.Duration // when the first change came, or the first failure if there is one
+	grewAt  time.Duration // when the last change came
+
 	callAt, calledAt time.Duration // when the roll call began, and its last round
+}
+
+// update takes the numbers of changes and of failures that wait now. The first failure starts the
+// burst anew and begins a roll call, because other members may have failed at the same time.
+func (b *burst) update(now time.Duration, size, failed int) {
+	if b.size == 0 {
+		b.beganAt = now
+	}
+	if size > b.size {
+		b.grewAt = now
+	}
+	if failed > 0 && b.failed == 0 {
+		b.beganAt = now
+		b.grewAt = now
+		b.callAt = now
+		b.calledAt = 0
+	}
+	b.size = size
+	b.failed = failed
+}
+
+// end lets the next change begin a new burst. A roll call goes on.
+func (b *burst) end() {
+	b.size = 0
+	b.failed = 0
 }
 
 // accuse makes members fail unless they answer a roll call. It never shortens a lease, because a firewall can fake a death.
@@ -29,85 +57,147 @@ func (c *coordinator) accuse(gone func(*process) bool) {
 
 // rollCall asks the members that have not spoken since the call began to renew, at growing intervals.
 func (c *coordinator) rollCall() {
-	next := func() time.Duration { return c.calledAt + rollCallPause(c.lease(), c.calledAt-c.callAt) }
-	if c.now-c.callAt > c.lease() || !c.runBy(next()) {
+	if c.now-c.callAt > c.lease() {
+		return
+	}
+	due := c.runBy(c.nextRollCall())
+	if !due {
 		return
 	}
 	for _, p := range c.processes {
-		if p.member && p.spoke < c.callAt {
+		if p.member && c.missesRollCall(p) {
 			c.answer(p, &wire.Message{Flags: wire.Call})
 			c.calledAt = c.now
 		}
 	}
-	c.runBy(next())
+	c.runBy(c.nextRollCall())
 }
 
-// cut proposes the next view when its time has come. It reports whether there are changes for one.
+func (c *coordinator) nextRollCall() time.Duration {
+	return c.calledAt + rollCallPause(c.lease(), c.calledAt-c.callAt)
+}
+
+// missesRollCall reports whether a process has not renewed since the last roll call began.
+func (c *coordinator) missesRollCall(p *process) bool { return p.spoke < c.callAt }
+
+// cut collects joins, departures and other changes, and proposes them to Raft as one view when no
+// more are expected. It reports whether there are changes for a view, proposed or still waiting.
 func (c *coordinator) cut() bool {
 	change, size, doubt := c.pendingChange()
-	lease := c.lease()
-	// A drain of too many keys to name keeps views from settling, and members keep only maxViews. The second half is for departures.
-	crowded := c.settled > 0 && c.state().Number-max(c.settled, c.partial.View) >= maxViews/2 && len(change.Failed)+len(change.Left) == 0
-	firstView := c.state().Number == 0
-	if size == 0 || crowded || (firstView && !c.mayBegin(change)) {
-		c.size, c.failed = 0, 0
+	if size == 0 || !c.mayPropose(change) {
+		c.burst.end()
 		return false
 	}
-	if c.size == 0 {
-		c.beganAt = c.now
-	}
-	if size > c.size {
-		c.grewAt = c.now
-	}
-	if len(change.Failed) > 0 && c.failed == 0 {
-		c.beganAt, c.grewAt, c.callAt, c.calledAt = c.now, c.now, c.now, 0
-	}
-	c.size, c.failed = size, len(change.Failed)
-	calm := c.runBy(max(min(c.grewAt+batchPause(lease), c.beganAt+maxBatchTime(lease)), c.viewAt+minViewInterval(lease)))
-	if calm && (!doubt || c.runBy(c.beganAt+maxDoubtTime(lease))) {
+	c.burst.update(c.now, size, len(change.Failed))
+	due := c.planProposal(doubt)
+	if due {
 		c.raft.Propose(wire.EncodeEntry(&state.Entry{Change: change}))
-		c.size, c.failed = 0, 0
+		c.burst.end()
 	}
 	return true
 }
 
-// pendingChange returns how the view should change, how many changes that is, and whether a further member may be about to fail.
+// mayPropose reports whether a change may become the next view at all.
+func (c *coordinator) mayPropose(change *state.Change) bool {
+	if c.isCrowded() && !removesMembers(change) {
+		return false
+	}
+	isFirstView := c.state().Number == 0
+	return !isFirstView || c.mayBegin(change)
+}
+
+// isCrowded reports whether only departures may make further views. A drain of too many keys to
+// name keeps views from settling, and members keep only maxViews. The second half of those is
+// reserved for departures.
+func (c *coordinator) isCrowded() bool {
+	unsettled := c.state().Number - max(c.settled, c.partial.View)
+	return c.settled > 0 && unsettled >= maxViews/2
+}
+
+func removesMembers(change *state.Change) bool { return len(change.Failed)+len(change.Left) > 0 }
+
+// planProposal reports whether the burst has waited long enough. If not, it makes the coordinator
+// run again when the wait ends. The burst waits first for a pause in the changes and for some
+// distance from the last view, and then for the members in doubt.
+func (c *coordinator) planProposal(doubt bool) (due bool) {
+	lease := c.lease()
+	batchEnd := min(c.grewAt+batchPause(lease), c.beganAt+maxBatchTime(lease))
+	calm := c.runBy(max(batchEnd, c.viewAt+minViewInterval(lease)))
+	if calm && doubt {
+		return c.runBy(c.beganAt + maxDoubtTime(lease))
+	}
+	return calm
+}
+
+// pendingChange returns how the view should change, how many changes that is, and whether the view
+// should wait for a member in doubt.
 func (c *coordinator) pendingChange() (change *state.Change, size int, doubt bool) {
 	change = new(state.Change)
-	lease, first := c.lease(), c.state().Number == 0
-	var staying, asking []*process
-	for _, p := range c.processes {
-		silence := c.now - p.heard
-		switch {
-		case !p.member:
-			// A member that cannot write would return to its former epoch at a restart, so it helps to found none.
-			if p.ready && !p.leaving && silence < applicantSilence(lease) && !(first && p.unfit) && !(p.old && c.state().Rules > state.FirstRules) {
-				asking = append(asking, p)
-			}
-		case p.leaving:
-			change.Left = append(change.Left, p.boot)
-		case p.accused || silence > c.silenceLimit():
-			change.Failed = append(change.Failed, p.boot)
-		default:
-			staying = append(staying, p)
-			doubt = doubt || silence > doubtSilence(lease) || p.spoke < c.callAt
-		}
+	staying, asking := c.addDepartures(change)
+
+	doubt = slices.ContainsFunc(staying, c.mayFailSoon)
+	if !doubt && !removesMembers(change) {
+		// A row of joins must not keep a member on a slow link from its lease.
+		doubt = slices.ContainsFunc(staying, c.awaitsLease)
 	}
-	if len(change.Failed)+len(change.Left) == 0 { // a row of joins must not keep a member on a slow link from its lease
-		doubt = doubt || slices.ContainsFunc(staying, func(p *process) bool { return p.granted < c.state().Number })
-	}
+
 	maySwitch := c.maySwitch(append(staying, asking...))
 	admitted := c.admit(staying, asking, change.Failed, maySwitch)
 	for _, p := range admitted {
 		change.Joined = append(change.Joined, p.record)
 	}
-	if c.addWishes(change, append(staying, admitted...), maySwitch) {
-		size++
-	}
+	raisesToken := c.addWishes(change, append(staying, admitted...), maySwitch)
+
 	slices.SortFunc(change.Joined, func(a, b *state.Member) int { return cmp.Compare(a.Name, b.Name) })
 	slices.Sort(change.Failed)
 	slices.Sort(change.Left)
-	return change, size + len(change.Joined) + len(change.Failed) + len(change.Left) + len(change.Toggled), doubt
+	size = len(change.Joined) + len(change.Failed) + len(change.Left) + len(change.Toggled)
+	if raisesToken {
+		size++
+	}
+	return change, size, doubt
+}
+
+// addDepartures adds to a change the members that have left or failed. It returns the other
+// members, and the processes that ask for a place.
+func (c *coordinator) addDepartures(change *state.Change) (staying, asking []*process) {
+	for _, p := range c.processes {
+		switch {
+		case !p.member:
+			if c.asksForPlace(p) && c.mayJoin(p) {
+				asking = append(asking, p)
+			}
+		case p.leaving:
+			change.Left = append(change.Left, p.boot)
+		case p.accused || c.now-p.heard > c.silenceLimit():
+			change.Failed = append(change.Failed, p.boot)
+		default:
+			staying = append(staying, p)
+		}
+	}
+	return staying, asking
+}
+
+// asksForPlace reports whether a process outside the view has lately asked to join it.
+func (c *coordinator) asksForPlace(p *process) bool {
+	return p.ready && !p.leaving && c.now-p.heard < applicantSilence(c.lease())
+}
+
+// mayJoin reports whether the group can use a process. One that cannot write would return to its
+// former epoch at a restart, so it stays out of a first view.
+func (c *coordinator) mayJoin(p *process) bool {
+	unfitToFound := p.unfit && c.state().Number == 0
+	return !unfitToFound && !c.isTooOld(p)
+}
+
+// mayFailSoon reports whether a member is late with its renewal, or with its answer to a roll call.
+func (c *coordinator) mayFailSoon(p *process) bool {
+	return c.now-p.heard > doubtSilence(c.lease()) || c.missesRollCall(p)
+}
+
+// awaitsLease reports whether a member has got no lease in the newest view yet.
+func (c *coordinator) awaitsLease(p *process) bool {
+	return p.member && p.granted < c.state().Number
 }
 
 // admit returns those of the asking processes that get a place beside the staying members.
@@ -115,20 +205,24 @@ func (c *coordinator) admit(staying, asking []*process, failed []uint64, maySwit
 	if len(asking) == 0 {
 		return nil
 	}
-	taken, failsNow, othersWork := map[string]bool{}, map[string]bool{}, false
+	taken := map[string]bool{}
+	othersWork := false
 	for _, p := range staying {
-		taken[p.name], othersWork = true, othersWork || !p.standby
+		taken[p.name] = true
+		othersWork = othersWork || !p.standby
 	}
+	failsNow := map[string]bool{}
 	for _, boot := range failed {
 		failsNow[c.byBoot[boot].name] = true
 	}
 	for _, p := range asking {
 		switch {
 		case taken[p.name], len(taken) >= state.MaxMembers:
-		case othersWork && c.onProbation(p.name, failsNow[p.name]):
-		case p.standby && !maySwitch && len(c.state().Members) > 0:
+		case othersWork && c.onProbation(p.name, failsNow[p.name]): // it may be in a crash loop
+		case p.standby && !maySwitch && len(c.state().Members) > 0: // it would get keys
 		default:
-			taken[p.name], admitted = true, append(admitted, p)
+			taken[p.name] = true
+			admitted = append(admitted, p)
 		}
 	}
 	return admitted

@@ -35,8 +35,10 @@ func (m *member) revoke(key string, h *hold) {
 		if extensionOver || m.leaving {
 			m.limit = m.drain
 		}
-		h.revoked, h.planned = m.clock(), m.mayWork()
-		m.ending, m.revoked = m.ending+1, append(m.revoked, key)
+		h.revoked = m.clock()
+		h.planned = m.mayWork()
+		m.ending++
+		m.revoked = append(m.revoked, key)
 	}
 }
 
@@ -47,7 +49,8 @@ func (m *member) markOverdue() {
 	}
 	for _, h := range m.holds {
 		if h.revoked > 0 && !h.overdue && m.clock()-h.revoked > m.limit {
-			h.overdue, m.overdue = true, m.overdue+1
+			h.overdue = true
+			m.overdue++
 		}
 	}
 	if m.overdue > 0 {
@@ -66,7 +69,8 @@ func (m *member) abstains() bool { return m.stuck() || m.resigned() }
 // For a while, the limit is twice the time that the job took to drain.
 func (m *member) returned(h *hold) {
 	if h.overdue {
-		m.overdue, m.limit = m.overdue-1, max(m.limit, extendedDrain(m.clock()-h.revoked))
+		m.overdue--
+		m.limit = max(m.limit, extendedDrain(m.clock()-h.revoked))
 	}
 	if m.clock()-h.revoked > m.drain {
 		m.resetAt = m.clock() + m.limit + relapse
@@ -89,7 +93,8 @@ func (m *member) acked() (oldest uint64, partial state.Settlement) {
 	oldest = newest
 	for key, h := range m.holds {
 		if h.view < newest {
-			oldest, behind = min(oldest, h.view), append(behind, state.Hash(key))
+			oldest = min(oldest, h.view)
+			behind = append(behind, state.Hash(key))
 		}
 	}
 	if 0 < oldest && oldest < newest && len(behind) <= maxNamed {

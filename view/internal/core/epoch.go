@@ -64,9 +64,14 @@ func (c *Core) adopt(epoch uint64, o *state.Outline) {
 	if c.offset > 0 { // the clock does not lift the new epoch above raised tokens
 		c.floor = max(c.floor, min(c.epoch+c.outline.Number+c.offset+unknownViews, state.MaxToken))
 	}
-	c.offset, c.ordered, c.restored = 0, false, false
+	c.offset = 0
+	c.ordered = false
+	c.restored = false
 	clear(c.crashes)
-	c.epoch, c.outline, c.voter, c.dirty = epoch, *o, nil, true
+	c.epoch = epoch
+	c.outline = *o
+	c.voter = nil
+	c.dirty = true
 	c.member.reset()
 	c.founder.reset()
 }
@@ -78,7 +83,9 @@ func (c *Core) found(size int) {
 	first := &state.State{Outline: state.Outline{Rev: 1, Size: size, Settings: c.self.Wants, Seats: []state.Seat{seat}}}
 	log := firstLog(&state.Machine{State: first, NextSeat: 2, Wait: max(first.Lease, c.outline.Lease), WaitFor: 1})
 	// The random part tells two founders of one instant apart. The clock has passed it before the first token is used.
-	c.adopt(max(micros(c.wall), c.epoch+c.outline.Number+unknownViews)+c.rand.Uint64N(micros(epochSpread(first.Lease))), &first.Outline)
+	spread := c.rand.Uint64N(micros(epochSpread(first.Lease)))
+	aboveOldTokens := c.epoch + c.outline.Number + unknownViews
+	c.adopt(max(micros(c.wall), aboveOldTokens)+spread, &first.Outline)
 	c.voter = newVoter(&c.node, seat.ID, log)
 	c.note(Note{Kind: EpochFounded, Epoch: c.epoch})
 }
@@ -90,7 +97,8 @@ func (c *Core) Found() *Founding {
 	f := &c.founder
 	if f.order == nil {
 		clear(f.reports)
-		f.order, f.helloAt = &Founding{began: c.now}, 0
+		f.order = &Founding{began: c.now}
+		f.helloAt = 0
 	}
 	return f.order
 }

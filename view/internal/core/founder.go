@@ -63,18 +63,7 @@ func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 		return f.runOrder(hello)
 	}
 	if !m.served() && f.every(&f.helloAt, helloInterval(lease)) {
-		f.send(f.peers[0], hello())
-		f.send(f.peers[f.rand.IntN(len(f.peers))], hello()) // it answers if it knows more
-		for _, s := range f.outline.Seats {
-			if m.tries > 3 { // for Status, because memberlist may need many seconds for a verdict
-				f.ask(s.Name, hello())
-			}
-		}
-		if f.roster != nil && f.roster.lowestIs(f.self.Name) && !m.inRunningGroup() {
-			for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.roster.names, f.peers)))) {
-				f.ask(name, hello())
-			}
-		}
+		f.sendHellos(m, hello)
 	}
 	if len(f.reports) == 0 || !f.every(&f.judgeAt, judgeInterval(lease)) {
 		return 0
@@ -84,6 +73,24 @@ func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 		return f.judgeByRoster(m)
 	}
 	return f.judge()
+}
+
+// sendHellos reports to the lowest name in sight, and looks for a group.
+func (f *founder) sendHellos(m *member, hello func() *wire.Message) {
+	f.send(f.peers[0], hello())
+	f.send(f.peers[f.rand.IntN(len(f.peers))], hello()) // it answers if it knows more
+	if m.tries > maxGoodTries {
+		// Status needs these answers, because memberlist may take many seconds to find a failure.
+		for _, s := range f.outline.Seats {
+			f.ask(s.Name, hello())
+		}
+	}
+	if f.roster != nil && f.roster.lowestIs(f.self.Name) && !m.inRunningGroup() {
+		names := slices.Concat(f.roster.names, f.peers)
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+			f.ask(name, hello())
+		}
+	}
 }
 
 func (f *founder) ask(name string, hello *wire.Message) {
@@ -116,7 +123,8 @@ func (f *founder) runOrder(hello func() *wire.Message) (size int) {
 
 func (f *founder) endOrder(refusal string) {
 	f.order.Done, f.order.Refusal = true, refusal
-	f.order, f.ended = nil, f.ended+1
+	f.order = nil
+	f.ended++
 }
 
 // judge is the rule for founding without an operator.
@@ -128,16 +136,23 @@ func (f *founder) judge() (size int) {
 	}
 	f.stuckSince = cmp.Or(f.stuckSince, f.now)
 	seats := f.outline.Seats
+	mayHaveState := len(seats) - count(seats, f.emptied)
+	if mayHaveState <= len(seats)/2 {
+		return size // there is no committee, or it can never decide again
+	}
 	absent := count(seats, func(s state.Seat) bool { return f.hinders(s.Name) })
-	switch {
-	case len(seats)-count(seats, f.emptied) <= len(seats)/2: // there is no committee, or it can never decide again
-		return size
-	case absent <= len(seats)/2 && slices.ContainsFunc(slices.Concat(seats, f.outline.Outgoing), f.emptied) && f.now-f.stuckSince > stuckCommitteeTimeout(f.outline.Lease):
+	waitedLong := f.now-f.stuckSince > stuckCommitteeTimeout(f.outline.Lease)
+	if absent <= len(seats)/2 && f.anyVoterEmptied() && waitedLong {
 		// Voters have lost their state while the committee changed, and the rest cannot elect. The first view
 		// waits until all in sight have given up their seats.
 		return len(f.helpers())
 	}
 	return 0
+}
+
+// anyVoterEmptied also counts the former voters of a joint consensus.
+func (f *founder) anyVoterEmptied() bool {
+	return slices.ContainsFunc(slices.Concat(f.outline.Seats, f.outline.Outgoing), f.emptied)
 }
 
 // gathered returns how many members a founding needs, if all in sight report here and are that many. Otherwise it
@@ -146,7 +161,8 @@ func (f *founder) gathered() int {
 	if f.justStartedAlone() || f.peers[0] != f.self.Name || slices.ContainsFunc(f.peers, f.hinders) {
 		return 0
 	}
-	helpers, expect := f.helpers(), 1
+	helpers := f.helpers()
+	expect := 1
 	for _, r := range helpers {
 		expect = max(expect, r.Expect)
 	}

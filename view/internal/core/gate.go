@@ -56,11 +56,15 @@ type summary struct {
 }
 
 func (c *Core) summary() summary {
-	s := summary{basis: basis{c.self.Disk, c.epoch, c.offset, c.floor, c.outline.Settings}, applied: noState}
+	b := basis{disk: c.self.Disk, epoch: c.epoch, offset: c.offset, floor: c.floor, settings: c.outline.Settings}
+	s := summary{basis: b, applied: noState}
 	if v := c.voter; v != nil {
 		hard, _, _ := v.log.InitialState()
-		s.seat, s.term, s.applied = v.seat, hard.GetTerm(), v.state()
-		s.last, s.commit = must(v.log.LastIndex()), hard.GetCommit()
+		s.seat = v.seat
+		s.term = hard.GetTerm()
+		s.applied = v.state()
+		s.last = must(v.log.LastIndex())
+		s.commit = hard.GetCommit()
 	}
 	return s
 }
@@ -126,8 +130,12 @@ func (c *Core) release() []Outgoing {
 // wrote ends the write under way, and returns the messages that must be judged again. A failure drops all that wait.
 func (g *gate) wrote(err error) (again []Outgoing) {
 	if err == nil && g.writing != nil {
-		g.stored, g.freed, again = *g.writing, g.covered, g.later
+		g.stored = *g.writing
+		g.freed = g.covered
+		again = g.later
 	}
-	g.writing, g.covered, g.later = nil, nil, nil
+	g.writing = nil
+	g.covered = nil
+	g.later = nil
 	return again
 }

@@ -94,7 +94,8 @@ func (h *heartbeats) tick(seats []state.Seat) (best *path) {
 // The loss must have begun in its term, or loss on the whole network would cause one election after the other.
 // That would stop all failovers, because each new coordinator waits for a whole lease.
 func (c *coordinator) judgeLoss() {
-	h, seats := &c.heartbeats, c.state().Seats
+	h := &c.heartbeats
+	seats := c.state().Seats
 	best := h.tick(seats)
 	runs := func(p *path) bool { return c.now-p.answeredAt < c.lease() && c.inSight(p.to.Name) }
 	switch {

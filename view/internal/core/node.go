@@ -97,7 +97,8 @@ func (n *node) note(note Note) {
 // remember keeps an outline of this epoch, if it is the newest.
 func (n *node) remember(o *state.Outline) {
 	if old := &n.outline; o.Rev > old.Rev {
-		n.dirty = n.dirty || o.Size != old.Size || o.Settings != old.Settings || !slices.Equal(o.Seats, old.Seats)
+		needsWrite := o.Size != old.Size || o.Settings != old.Settings || !slices.Equal(o.Seats, old.Seats)
+		n.dirty = n.dirty || needsWrite
 		*old = *o
 	}
 }

@@ -29,7 +29,8 @@ func emptyLog() *raftLog {
 }
 
 func firstLog(m *state.Machine) *raftLog {
-	l, one := emptyLog(), new(uint64(1))
+	l := emptyLog()
+	one := new(uint64(1))
 	meta := &pb.SnapshotMetadata{Index: one, Term: one, ConfState: &pb.ConfState{Voters: []uint64{m.State.Seats[0].ID}}}
 	l.save(&pb.Snapshot{Data: wire.EncodeMachine(m), Metadata: meta}, nil, &pb.HardState{Term: one, Commit: one})
 	return l
@@ -48,7 +49,8 @@ func storedLog(f *wire.File) *raftLog {
 // store reverses storedLog.
 func (l *raftLog) store(f *wire.File) {
 	hard, _, _ := l.InitialState()
-	f.HardState, f.Snapshot = must(proto.Marshal(hard)), must(proto.Marshal(must(l.Snapshot())))
+	f.HardState = must(proto.Marshal(hard))
+	f.Snapshot = must(proto.Marshal(must(l.Snapshot())))
 	f.Rules = l.rules()
 	for _, e := range l.pending() {
 		f.Entries = append(f.Entries, must(proto.Marshal(e)))
@@ -81,8 +83,11 @@ func (l *raftLog) save(snapshot *pb.Snapshot, entries []*pb.Entry, hard *pb.Hard
 	if !raft.IsEmptySnap(snapshot) {
 		check(l.ApplySnapshot(snapshot))
 		meta := snapshot.GetMetadata()
-		l.machine, l.recent = *must(wire.DecodeMachine(snapshot.GetData())), nil
-		l.conf, l.applied, l.appliedTerm = meta.GetConfState(), meta.GetIndex(), meta.GetTerm()
+		l.machine = *must(wire.DecodeMachine(snapshot.GetData()))
+		l.recent = nil
+		l.conf = meta.GetConfState()
+		l.applied = meta.GetIndex()
+		l.appliedTerm = meta.GetTerm()
 	}
 	check(l.Append(entries))
 	if l.unapplied() > wire.MaxEntries {
@@ -95,11 +100,13 @@ func (l *raftLog) save(snapshot *pb.Snapshot, entries []*pb.Entry, hard *pb.Hard
 }
 
 func (l *raftLog) apply(e *pb.Entry, r *raft.RawNode) {
-	l.applied, l.appliedTerm = e.GetIndex(), e.GetTerm()
+	l.applied = e.GetIndex()
+	l.appliedTerm = e.GetTerm()
 	data := e.GetData()
 	if e.GetType() == pb.EntryConfChangeV2 {
 		cc := unmarshal(data, new(pb.ConfChangeV2))
-		l.conf, data = r.ApplyConfChange(cc), cc.GetContext()
+		l.conf = r.ApplyConfChange(cc)
+		data = cc.GetContext()
 	}
 	if len(data) > 0 {
 		entry := must(wire.DecodeEntry(data))

@@ -54,7 +54,8 @@ func (c *Core) SetRoster(names []string, err error) {
 	case !slices.Contains(names, c.self.Name):
 		r.problem = fmt.Sprintf("the roster lacks this member, %q; it begins with %q", c.self.Name, few(names))
 	default:
-		r.names, r.repeated = names, slices.Equal(names, c.roster.names)
+		r.names = names
+		r.repeated = slices.Equal(names, c.roster.names)
 	}
 	*c.roster = r
 }
@@ -90,11 +91,16 @@ func (r *roster) lowestIs(name string) bool { return len(r.names) > 0 && r.names
 // nobody, so they go by memberlist.
 func (f *founder) awaited() (names []string, why string) {
 	r := f.roster
+	// where sets names to those of all for which the statement holds, and reports whether there are any.
 	where := func(all []string, holds func(name string) bool) bool {
 		names = slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !holds(name) })
 		return len(names) > 0
 	}
 	answers := func(name string) bool { return f.reports[name].Message != nil }
+	isUnlisted := func(name string) bool {
+		_, listed := slices.BinarySearch(r.names, name)
+		return !listed
+	}
 	const silent = "the roster names them, but they do not answer; if their processes have ended, remove them from it"
 	switch {
 	case !r.lowestIs(f.self.Name):
@@ -110,7 +116,7 @@ func (f *founder) awaited() (names []string, why string) {
 		return names, "they cannot write their state, or have a job that has not returned"
 	case !where(r.names, func(name string) bool { return !f.reports[name].Has(wire.Abstains) }):
 		return slices.Clone(r.names), "each has left, or has a job that has not returned"
-	case where(f.peers, func(name string) bool { _, named := slices.BinarySearch(r.names, name); return !named && answers(name) }):
+	case where(f.peers, func(name string) bool { return isUnlisted(name) && answers(name) }):
 		return names, "they answer, but the roster lacks them"
 	}
 	return nil, ""
@@ -119,7 +125,8 @@ func (f *founder) awaited() (names []string, why string) {
 // judgeByRoster is step 1. It returns the size of the new group, or 0.
 func (f *founder) judgeByRoster(m *member) int {
 	r := f.roster
-	if inStep2 := m.isAnswered() && m.coordinator == f.self.Name && !f.ordered; inStep2 || m.inRunningGroup() {
+	inStep2 := m.isAnswered() && m.coordinator == f.self.Name && !f.ordered
+	if inStep2 || m.inRunningGroup() {
 		f.stuckSince = 0
 		return 0
 	}
@@ -160,7 +167,9 @@ func (c *coordinator) mayBegin(change *state.Change) bool {
 func (c *coordinator) absent(from, until time.Duration) []string {
 	present := map[string]bool{}
 	for _, p := range c.processes {
-		if (p.ready || p.abstains) && !p.unfit && p.since <= from && until <= p.spoke {
+		hasJoinedEpoch := (p.ready || p.abstains) && !p.unfit
+		atBothTimes := p.since <= from && until <= p.spoke
+		if hasJoinedEpoch && atBothTimes {
 			present[p.name] = true
 		}
 	}
@@ -174,7 +183,8 @@ func (c *Core) whyNoBootstrap() (names []string, why string) {
 	}
 	names, why = c.founder.awaited()
 	if len(names) == 0 && c.voter != nil && c.voter.coordinator != nil {
-		names, why = c.voter.coordinator.absent(c.now, c.now-c.outline.Lease), "they have not joined the new epoch, so this member's messages may not reach them"
+		names = c.voter.coordinator.absent(c.now, c.now-c.outline.Lease)
+		why = "they have not joined the new epoch, so this member's messages may not reach them"
 	}
 	if len(names) == 0 {
 		return nil, "all names of the roster answer; the bootstrap needs a lease to pass, and two equal answers of the roster in a row"

@@ -15,7 +15,8 @@ import (
 // SetStandby ends this member's jobs and gives its keys to others, or lets it own keys again.
 func (c *Core) SetStandby(standby bool) {
 	if m := &c.member; standby != m.standby {
-		m.standby, m.standbyAt = standby, m.clock()
+		m.standby = standby
+		m.standbyAt = m.clock()
 		m.renewNow()
 		m.review()
 	}
@@ -41,7 +42,9 @@ func (m *member) shedsKeys() bool { return m.overdue > 0 && m.newest().Rules >= 
 // withdraws reports whether this member is on standby, and the group cannot switch its rules. Then only an expulsion
 // moves its keys. It follows the views from outside.
 func (m *member) withdraws() bool {
-	return m.standby && m.record != nil && m.newest().Rules < state.StandbyRules && len(m.holds) == 0 && m.clock()-m.standbyAt > m.outline.Lease
+	idleInView := m.standby && m.record != nil && len(m.holds) == 0
+	switchIsOverdue := m.newest().Rules < state.StandbyRules && m.clock()-m.standbyAt > m.outline.Lease
+	return idleInView && switchIsOverdue
 }
 
 // Raise asks for a view whose token is above this one.
@@ -65,19 +68,24 @@ func (c *coordinator) maySwitch(members []*process) bool {
 	if s.Rules >= state.StandbyRules {
 		return true
 	}
-	reads := func(seat state.Seat) bool {
+	mayBeOld := func(p *process) bool { return p.old || p.spoke == 0 }
+	if slices.ContainsFunc(members, mayBeOld) || len(s.Outgoing) > 0 {
+		return false
+	}
+	readsNewRules := func(seat state.Seat) bool {
 		return slices.ContainsFunc(c.processes, func(p *process) bool {
-			return !p.old && p.record != nil && p.record.Disk == seat.Disk && c.now-p.spoke < s.Lease
+			hasSeat := p.record != nil && p.record.Disk == seat.Disk
+			return hasSeat && !p.old && c.now-p.spoke < s.Lease
 		})
 	}
-	return !slices.ContainsFunc(members, func(p *process) bool { return p.old || p.spoke == 0 }) &&
-		len(s.Outgoing) == 0 && count(s.Seats, reads) > len(s.Seats)/2
+	return count(s.Seats, readsNewRules) > len(s.Seats)/2
 }
 
 // addWishes adds to a change what the processes ask for beyond a place. members are those of the next view.
 // It reports whether the change is needed for its token.
 func (c *coordinator) addWishes(change *state.Change, members []*process, maySwitch bool) (raises bool) {
-	s, floor := c.state(), uint64(0)
+	s := c.state()
+	floor := uint64(0)
 	for _, p := range c.processes {
 		floor = max(floor, p.floor)
 	}
@@ -87,7 +95,8 @@ func (c *coordinator) addWishes(change *state.Change, members []*process, maySwi
 		return floor == token
 	}
 	for _, p := range members {
-		if was := p.member && p.record.Standby; p.spoke > 0 && p.standby != was {
+		wasOnStandby := p.member && p.record.Standby
+		if p.spoke > 0 && p.standby != wasOnStandby {
 			change.Toggled = append(change.Toggled, p.boot)
 		}
 	}

@@ -30,20 +30,34 @@ func (c *coordinator) mayHaveLease(p *process) bool {
 	return renewable && c.soleAt < max(p.leaseEnd, c.settleAfter)
 }
 
-// settle finds the oldest view that a process with a lease may still use, and tells the members.
-func (c *coordinator) settle() {
+// oldestViewInUse returns the oldest view that a process with a lease may still use.
+func (c *coordinator) oldestViewInUse() uint64 {
 	oldest := c.state().Number
-	c.processes = slices.DeleteFunc(c.processes, func(p *process) bool {
+	for _, p := range c.processes {
 		if p.acked < c.state().Number && c.mayHaveLease(p) {
 			oldest = min(oldest, p.acked)
 		}
+	}
+	return oldest
+}
+
+// forgetOutsiders drops the processes outside the view that are silent and have no lease.
+func (c *coordinator) forgetOutsiders() {
+	c.processes = slices.DeleteFunc(c.processes, func(p *process) bool {
 		forget := !p.member && c.now > max(p.leaseEnd, p.spoke+c.lease())
 		if forget {
 			delete(c.byBoot, p.boot)
 		}
 		return forget
 	})
-	if !c.runBy(c.settleAfter) {
+}
+
+// settle finds out which views are no longer in use, and tells the members.
+func (c *coordinator) settle() {
+	oldest := c.oldestViewInUse()
+	c.forgetOutsiders()
+	oldLeasesEnded := c.runBy(c.settleAfter)
+	if !oldLeasesEnded {
 		return
 	}
 	advanced := oldest > c.settled
@@ -51,7 +65,8 @@ func (c *coordinator) settle() {
 	if advanced && oldest == c.state().Number && c.viewAt > 0 {
 		c.note(Note{Kind: Settled, Took: c.now - c.viewAt})
 	}
-	if c.settlePartly() || advanced {
+	freedKeys := c.settlePartly()
+	if freedKeys || advanced {
 		for _, p := range c.processes {
 			if p.member {
 				c.tellSettled(p)
@@ -71,7 +86,8 @@ func (c *coordinator) settlePartly() bool {
 		switch {
 		case !c.mayHaveLease(p):
 		case p.partial.View > p.acked && len(s.Draining)+len(p.partial.Draining) <= state.MaxDraining:
-			s.View, s.Draining = min(s.View, p.partial.View), append(s.Draining, p.partial.Draining...)
+			s.View = min(s.View, p.partial.View)
+			s.Draining = append(s.Draining, p.partial.Draining...)
 		default:
 			s.View = min(s.View, p.acked)
 		}

@@ -43,7 +43,8 @@ const (
 
 // Notes returns what has happened since the last call, and how many messages were dropped.
 func (c *Core) Notes() (notes []Note, dropped int) {
-	notes, dropped, c.notes, c.dropped = c.notes, c.dropped, nil, 0
+	notes, c.notes = c.notes, nil
+	dropped, c.dropped = c.dropped, 0
 	return notes, dropped
 }
 
@@ -68,14 +69,16 @@ func (m *member) describe(old, s *state.State, c *state.Change) viewstatus.Chang
 
 // Status returns all but the changes and the idle keys.
 func (c *Core) Status() viewstatus.Status {
-	m, s := &c.member, c.member.newest()
+	m := &c.member
+	s := c.member.newest()
 	status := viewstatus.Status{
 		Name: c.self.Name, Role: c.role(), Epoch: c.epoch, Number: s.Number, Members: len(s.Members), Leader: s.LeaderName(),
 		Lease: c.outline.Lease, LeaseLeft: max(0, m.leaseEnd-m.clock()), Exposed: c.exposed(),
 		Offset: s.Offset, Standby: m.standby, Draining: m.ending,
 	}
 	late := m.lateKeys()
-	status.Overdue, status.OverdueKeys = len(late), few(late)
+	status.Overdue = len(late)
+	status.OverdueKeys = few(late)
 	answered := m.isAnswered()
 	committee := c.reachOf(c.outline.Seats)
 	if !answered && committee.spare() >= 0 {
@@ -84,10 +87,12 @@ func (c *Core) Status() viewstatus.Status {
 			committee = former
 		}
 	}
-	status.Voters, status.Spare = committee.voters, committee.spare()
+	status.Voters = committee.voters
+	status.Spare = committee.spare()
 	if !m.leased() {
 		status.NoLease = c.whyNoLease(answered, status.Spare, committee.missing)
-		if c.roster != nil && !m.inRunningGroup() && !m.leaving && !c.refusesEpoch() {
+		awaitsBootstrap := !m.inRunningGroup() && !m.leaving && !c.refusesEpoch()
+		if c.roster != nil && awaitsBootstrap {
 			status.WaitsFor, status.NoLease = c.whyNoBootstrap()
 		}
 	}
@@ -110,7 +115,8 @@ type reach struct {
 func (r reach) spare() int { return (len(r.voters)-1)/2 - len(r.missing) }
 
 func (c *Core) reachOf(seats []state.Seat) reach {
-	m, s := &c.member, c.member.newest()
+	m := &c.member
+	s := c.member.newest()
 	answered := m.isAnswered()
 	var found reach
 	for _, seat := range seats {
@@ -162,7 +168,8 @@ func (c *Core) WhyNoShare() string {
 }
 
 func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
-	m, expect := &c.member, c.founder.expect
+	m := &c.member
+	expect := c.founder.expect
 	switch {
 	case m.leaving:
 		return "this member has left the group"
@@ -203,7 +210,8 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 
 // exposed returns Status.Exposed.
 func (c *Core) exposed() string {
-	members, expect := len(c.member.newest().Members), c.founder.expect
+	members := len(c.member.newest().Members)
+	expect := c.founder.expect
 	if !c.member.leased() {
 		members = max(members, len(c.peers))
 	}
