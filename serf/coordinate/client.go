@@ -100,7 +100,8 @@ func (c *Client) Update(node string, other *Coordinate, rtt time.Duration) (*Coo
 	defer c.mu.Unlock()
 	c.rtts[node] = keepLast(c.rtts[node], rtt.Seconds(), max(1, c.config.LatencyFilterSize))
 	sorted := slices.Sorted(slices.Values(c.rtts[node]))
-	median, limit := sorted[len(sorted)/2], max(errorCap, sorted[len(sorted)-1])
+	median := sorted[len(sorted)/2]
+	limit := max(errorCap, sorted[len(sorted)-1])
 
 	c.move(other, max(median, tiny), limit)
 	c.adjust(clamp(median-c.own.unadjusted(other), limit))
