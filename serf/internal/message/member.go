@@ -68,7 +68,8 @@ func DecodeCoordinate(b []byte) (*coordinate.Coordinate, error) {
 	if len(b) == 0 || b[0] != CoordinateVersion {
 		return nil, errors.New("unknown version of coordinate")
 	}
-	c, r := new(coordinate.Coordinate), body(b)
+	c := new(coordinate.Coordinate)
+	r := body(b)
 	for field := range r.Fields(coordinateFields) {
 		switch field {
 		case "Vec":

@@ -52,7 +52,8 @@ func (m *Intent) Encode() []byte {
 }
 
 func (m *Intent) Decode(b []byte) error {
-	r, fields := body(b), intentFields
+	r := body(b)
+	fields := intentFields
 	m.Leave = len(b) > 0 && b[0] == TypeLeave
 	if !m.Leave {
 		fields = fields[:2]
