@@ -15,7 +15,8 @@ func (f *File) Await(event, clock uint64) {
 		return
 	}
 	f.awaited = clock
-	flushed, late := make(chan struct{}), time.After(patience)
+	flushed := make(chan struct{})
+	late := time.After(patience)
 	select {
 	case f.requests <- flushed:
 		select {

@@ -55,7 +55,8 @@ type Damage struct {
 // the file names no living member, Flush overwrites it only after it has made the copy.
 func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damage, err error) {
 	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
-	f.changed, f.requests = make(chan struct{}, 1), make(chan chan struct{})
+	f.changed = make(chan struct{}, 1)
+	f.requests = make(chan chan struct{})
 	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
 	if safefile.IsDiskFault(err) { // Flush reports that, until the disk works again
 		f.unwritable = true
@@ -210,7 +211,8 @@ func (f *File) Flush() (Written, error) {
 	}
 	info, err := os.Stat(f.path)
 	f.mu.Lock()
-	lines, intact := f.pending, err == nil && info.Size() == f.size && !f.rewrite
+	lines := f.pending
+	intact := err == nil && info.Size() == f.size && !f.rewrite
 	foreign := err == nil && info.Size() != f.size && !f.rewrite
 	long := len(lines) > 0 && f.size+int64(len(lines)) > int64(max(f.compactAt, bytesPerMember*len(f.state.Alive)))
 	f.pending, f.rewrite = nil, false
