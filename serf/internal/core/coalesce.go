@@ -38,7 +38,8 @@ func (c *Core) extend(now time.Time, p *period, how Coalescing) {
 func (b *backlog) holdChange(change Change) {
 	name := change.Member.Name
 	held := b.heldChanges[name]
-	if change.Kind == KindReap && len(held) > 0 && held[0].New && len(b.heldChanges) > 1 {
+	isNewMember := len(held) > 0 && held[0].New
+	if change.Kind == KindReap && isNewMember && len(b.heldChanges) > 1 {
 		delete(b.heldChanges, name)
 		return
 	}

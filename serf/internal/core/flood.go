@@ -52,12 +52,14 @@ const (
 
 // queueEvent passes on a user event.
 func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
-	f, q := &c.gossip.flood, &c.gossip.events
+	f := &c.gossip.flood
+	q := &c.gossip.events
 	b := c.enqueue(q, msg)
 	if c.nobodyListens() {
 		return b
 	}
-	cost, most := c.packetShare(msg), floodAfter*c.p.GossipInterval
+	cost := c.packetShare(msg)
+	most := floodAfter * c.p.GossipInterval
 	if n := f.waiting(now); n == 0 {
 		f.leaves = append(f.leaves, now.Add(cost/statedPackets))
 	} else if n < c.queueDepth() {
@@ -70,7 +72,8 @@ func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 		f.ends = f.paid
 		c.addToLanes(b)
 	case f.paid.Sub(now) == most:
-		f.ends, f.roundsRest = f.paid, now.Add(restIntervals*c.p.GossipInterval)
+		f.ends = f.paid
+		f.roundsRest = now.Add(restIntervals * c.p.GossipInterval)
 		queued := slices.SortedFunc(slices.Values(q.All()), func(a, b *broadcast) int { return cmp.Compare(a.ID(), b.ID()) })
 		for _, b := range append(f.onset, queued...) {
 			c.addToLanes(b)
@@ -95,7 +98,8 @@ func (f *flood) forgetOnset(now time.Time) {
 
 // packetShare returns the time that msg takes if one full packet is sent in each GossipInterval.
 func (c *Core) packetShare(msg []byte) time.Duration {
-	room, size := max(1, c.p.PacketSize-packetOverhead), len(msg)+messageOverhead
+	room := max(1, c.p.PacketSize-packetOverhead)
+	size := len(msg) + messageOverhead
 	return c.p.GossipInterval * time.Duration(max(1, size/room)) / time.Duration(max(1, room/size))
 }
 
@@ -118,7 +122,8 @@ func (c *Core) addToLanes(b *broadcast) {
 	if b.Value.inLanes {
 		return
 	}
-	b.Value.inLanes, c.fx.Gossip = true, c.fx.Gossip || f.bytes == [transmit.Lanes]int{}
+	b.Value.inLanes = true
+	c.fx.Gossip = c.fx.Gossip || f.bytes == [transmit.Lanes]int{}
 	for i := range f.lanes {
 		depth := c.queueDepth()
 		if i == transmit.Ring && f.ring.used {
@@ -164,7 +169,8 @@ func (f *flood) pop(lane int) *broadcast {
 // TakeLane is Broadcasts for one lane. seq is the number of the packet's ping. Only the ring
 // takes the events that the rounds have sent often enough meanwhile, because the rounds may have reached nobody.
 func (c *Core) TakeLane(now time.Time, lane int, seq uint32, overhead, room int) (msgs [][]byte) {
-	f, q := &c.gossip.flood, &c.gossip.events
+	f := &c.gossip.flood
+	q := &c.gossip.events
 	packet := ringPacket{seq: seq, sent: now}
 	for limit := c.transmitLimit(q); len(f.lanes[lane]) > 0 && (msgs == nil || len(f.lanes[lane][0].Value.msg)+overhead <= room); {
 		b := f.pop(lane)
@@ -173,7 +179,8 @@ func (c *Core) TakeLane(now time.Time, lane int, seq uint32, overhead, room int)
 		} else if b.Transmits() >= limit {
 			continue
 		}
-		msgs, room = append(msgs, b.Value.msg), room-len(b.Value.msg)-overhead
+		msgs = append(msgs, b.Value.msg)
+		room -= len(b.Value.msg) + overhead
 		b.Value.carried++
 		if b.Value.carried > transmit.Lanes/2 && q.Remove(b) {
 			c.retire(q, b, true)

@@ -52,7 +52,8 @@ func (c *Core) applyIntent(now time.Time, in message.Intent, from source) bool {
 	if !c.witness(now, &c.memberClock, in.LTime) {
 		return false
 	}
-	m, guessed := c.members[in.Node], in.Leave && from == byPushPull
+	m := c.members[in.Node]
+	guessed := in.Leave && from == byPushPull
 	if m == nil {
 		return c.keepEarlyIntent(now, in, guessed)
 	}

@@ -85,7 +85,8 @@ func (c *Core) HandleJoin(now time.Time, n *Node) {
 	m, known := c.members[n.Name]
 	if !known {
 		m = new(member)
-		c.members[n.Name], c.order = m, append(c.order, m)
+		c.members[n.Name] = m
+		c.order = append(c.order, m)
 	} else {
 		c.gone = without(c.gone, m)
 	}
@@ -155,7 +156,8 @@ func (c *Core) Reap(now time.Time, was Member) {
 // last intent are not passed on again.
 func (c *Core) erase(now time.Time, m *member, pruned bool) {
 	delete(c.members, m.Name)
-	c.order, c.gone = without(c.order, m), without(c.gone, m)
+	c.order = without(c.order, m)
+	c.gone = without(c.gone, m)
 	c.endDeparture(m)
 	if len(c.early) < maxEarlyIntents {
 		c.early[m.Name] = earlyIntent{time: m.statusTime, expires: now.Add(c.p.IntentTimeout), heard: now}

@@ -74,7 +74,8 @@ func (c *Core) SendQuery(now time.Time, q message.Query, expected []string) (id 
 	if c.congested(&c.gossip.queries) {
 		return id, false
 	}
-	q.LTime, q.ID = c.queries.clock.tick(), c.rng.Uint32N(reminderBit)
+	q.LTime = c.queries.clock.tick()
+	q.ID = c.rng.Uint32N(reminderBit)
 	a := &openQuery{
 		id: QueryID{q.LTime, q.ID}, deadline: now.Add(q.Timeout), pause: min(q.Timeout/(reminders+1), reminderIntervals*c.p.GossipInterval),
 		look: 1, expected: expected, wantsAck: q.Flags&message.FlagAck != 0, acked: map[string]bool{}, answered: map[string]bool{},
@@ -107,9 +108,11 @@ func (a *openQuery) onTimer(c *Core, now time.Time) {
 		c.EndQuery(a.id)
 		return
 	}
-	stopped, step := a.answers == a.answersAtLook, 1
+	stopped := a.answers == a.answersAtLook
+	step := 1
 	reminderHelped := a.early > 0 && !stopped
-	a.answersAtLook, a.lossy = a.answers, a.lossy || reminderHelped
+	a.answersAtLook = a.answers
+	a.lossy = a.lossy || reminderHelped
 	inVain := a.early >= 2 && !a.lossy
 	switch {
 	case a.look >= earlyLooks:
@@ -181,7 +184,8 @@ func (c *Core) handleResponse(b []byte) error {
 		}
 		a.answered[r.From] = false
 	}
-	got, ack := a.answered, r.Flags&message.FlagAck != 0
+	got := a.answered
+	ack := r.Flags&message.FlagAck != 0
 	if ack {
 		got = a.acked
 	} else if !got[r.From] {

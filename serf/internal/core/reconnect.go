@@ -58,6 +58,9 @@ const (
 	// maxRejoinPause is the longest pause between these attempts.
 	maxRejoinPause = 30 * time.Second
 
+	// Up to that limit, each attempt lengthens the pause by pause/rejoinPauseDivisor.
+	rejoinPauseDivisor = 4
+
 	// A table with enoughKnown known members belongs to this cluster, even if most of its members are unknown.
 	enoughKnown = 8
 
@@ -104,11 +107,13 @@ func (c *Core) Rejoin(now time.Time, previous, failed map[string]string) {
 
 func (c *Core) rejoin(now time.Time) {
 	s := &c.search
-	names, dials := slices.Sorted(maps.Keys(s.previous)), rejoinDials
+	names := slices.Sorted(maps.Keys(s.previous))
+	dials := rejoinDials
 	if !c.alone() {
 		dials = 1
 		if now.Sub(s.joinedAt) > rejoinTime {
-			s.previous, c.fx.Abandoned = nil, append(c.fx.Abandoned, names...)
+			s.previous = nil
+			c.fx.Abandoned = append(c.fx.Abandoned, names...)
 		}
 	}
 	if len(s.previous) == 0 {
@@ -121,7 +126,7 @@ func (c *Core) rejoin(now time.Time) {
 	for range dials {
 		c.dialUntried()
 	}
-	s.pause = min(max(time.Second, s.pause+s.pause/4), maxRejoinPause)
+	s.pause = min(max(time.Second, s.pause+s.pause/rejoinPauseDivisor), maxRejoinPause)
 	c.timers.Set(now, &s.rejoin, now.Add(s.pause))
 }
 
@@ -203,9 +208,12 @@ const (
 // member yet trusts the name alone.
 func (c *Core) Recognize(dialed Contact, table []*Node) Recognition {
 	s := &c.search
-	there, known, unknown := false, 0, 0
+	there := false
+	known := 0
+	unknown := 0
 	for _, n := range table {
-		at, m := contactOf(n), c.memberAt(n.Name, n.Addr, n.Port)
+		at := contactOf(n)
+		m := c.memberAt(n.Name, n.Addr, n.Port)
 		isMember := m != nil && m.Status != Left
 		switch {
 		case at == dialed:
@@ -216,10 +224,12 @@ func (c *Core) Recognize(dialed Contact, table []*Node) Recognition {
 			unknown++
 		}
 	}
-	switch restarted := s.joinedAt.IsZero() && s.previous[dialed.Name] == dialed.Addr; {
+	restarted := s.joinedAt.IsZero() && s.previous[dialed.Name] == dialed.Addr
+	sameCluster := unknown == 0 || known > unknown || known >= enoughKnown
+	switch {
 	case !there || c.leaving:
 		return Absent
-	case restarted || unknown == 0 || known > unknown || known >= enoughKnown:
+	case restarted || sameCluster:
 		return Recognized
 	}
 	return Estranged

@@ -48,7 +48,8 @@ func (r *ring) oldest() (sent time.Time, ok bool) {
 // sentInRing remembers a packet until its ack comes.
 func (f *flood) sentInRing(p ringPacket) {
 	f.takeBack(len(f.ring.packets) + 1 - maxRingPackets)
-	f.ring.packets, f.ring.used = append(f.ring.packets, p), true
+	f.ring.packets = append(f.ring.packets, p)
+	f.ring.used = true
 }
 
 // takeBack puts the events of the n oldest packets at the head of the lane.
@@ -70,7 +71,8 @@ func (f *flood) takeBack(n int) {
 
 // LaneAcks handles the numbers of acks. It takes them together, because packets of one moment overtake each other.
 func (c *Core) LaneAcks(seqs []uint32) {
-	f, last := &c.gossip.flood, -1
+	f := &c.gossip.flood
+	last := -1
 	for i, p := range f.ring.packets {
 		if slices.Contains(seqs, p.seq) {
 			f.ring.packets[i].events, last = nil, i

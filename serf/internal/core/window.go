@@ -59,7 +59,9 @@ func (w *window) add(s sighting) (fresh, passOn, tooOld bool) {
 	if w.distinct == 0 || s.time < w.first {
 		w.first = s.time
 	}
-	if (i == 0 || w.seen[i-1].time != s.time) && (i == len(w.seen) || w.seen[i].time != s.time) {
+	sameAsPrevious := i > 0 && w.seen[i-1].time == s.time
+	sameAsNext := i < len(w.seen) && w.seen[i].time == s.time
+	if !sameAsPrevious && !sameAsNext {
 		w.distinct++
 	}
 	w.seen = slices.Insert(w.seen, i, s)
@@ -73,7 +75,8 @@ func (w *window) forgetOldest() {
 	oldest := w.seen[0].time
 	w.countMissed(oldest)
 	w.countFrom(oldest + 1)
-	w.floor, w.seen = oldest+1, w.seen[1:]
+	w.floor = oldest + 1
+	w.seen = w.seen[1:]
 }
 
 // countMissed counts the times below end, which must not be above the oldest message.
@@ -96,8 +99,10 @@ func (w *window) shrink() (missed int) {
 	if len(w.seen) > 0 && w.seen[0].time+uint64(w.size) <= w.swept {
 		w.countMissed(w.seen[0].time) // no push/pull reaches so far back
 	}
-	w.seen, w.swept = slices.Clone(w.seen), uint64(w.clock)
-	missed, w.missed = int(min(w.missed, math.MaxInt32)), 0
+	w.seen = slices.Clone(w.seen)
+	w.swept = uint64(w.clock)
+	missed = int(min(w.missed, math.MaxInt32))
+	w.missed = 0
 	return missed
 }
 
