@@ -62,7 +62,8 @@ func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryR
 	}
 	params = cmp.Or(params, new(QueryParam))
 	q := s.queryMessage(name, payload, params)
-	if size, limit := len(q.Encode()), setting(s.live().QuerySizeLimit, defaults.QuerySizeLimit); size > limit {
+	size := len(q.Encode())
+	if limit := setting(s.live().QuerySizeLimit, defaults.QuerySizeLimit); size > limit {
 		return nil, &SizeError{size, limit, "query exceeds limit of %d bytes"}
 	}
 	matcher, badFilter := message.NewMatcher(q.Filters)
@@ -80,7 +81,8 @@ func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryR
 			err = ErrBacklog
 			return
 		}
-		r, err = &QueryResponse{s: s, id: id, sent: now, timeout: q.Timeout}, nil
+		r = &QueryResponse{s: s, id: id, sent: now, timeout: q.Timeout}
+		err = nil
 		r.expect(expected, params.RequestAck)
 		s.asked[id] = r
 	})
@@ -158,7 +160,8 @@ type Answer struct {
 
 // expect makes channels with room for every reply that the protocol accepts.
 func (r *QueryResponse) expect(names []string, acks bool) {
-	r.missing, r.changed = make(map[string]bool, len(names)), make(chan struct{})
+	r.missing = make(map[string]bool, len(names))
+	r.changed = make(chan struct{})
 	for _, name := range names {
 		r.missing[name] = true
 	}
@@ -202,7 +205,9 @@ func (r *QueryResponse) Answers(ctx context.Context) iter.Seq[Answer] {
 	return func(yield func(Answer) bool) {
 		for next := 0; ; {
 			r.s.mu.Lock()
-			answers, over, changed := r.answers, r.ended || len(r.missing) == 0, r.changed
+			answers := r.answers
+			over := r.ended || len(r.missing) == 0
+			changed := r.changed
 			r.s.mu.Unlock()
 			for ; next < len(answers); next++ {
 				if !yield(answers[next]) {

@@ -52,7 +52,9 @@ func rounded(exact *coordinate.Coordinate) *coordinate.Coordinate {
 	for i, x := range c.Vec {
 		c.Vec[i] = round(x, secondsStep)
 	}
-	c.Adjustment, c.Height, c.Error = round(c.Adjustment, secondsStep), round(c.Height, secondsStep), round(c.Error, errorStep)
+	c.Adjustment = round(c.Adjustment, secondsStep)
+	c.Height = round(c.Height, secondsStep)
+	c.Error = round(c.Error, errorStep)
 	return c
 }
 

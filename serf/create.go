@@ -114,7 +114,8 @@ func newSerf(original *Config, conf Config) *Serf {
 func (s *Serf) maintenanceLoop() {
 	defer s.callbacks.Leave()
 	<-s.created
-	reap, measure := time.After(s.conf.ReapInterval), time.After(s.conf.QueueCheckInterval)
+	reap := time.After(s.conf.ReapInterval)
+	measure := time.After(s.conf.QueueCheckInterval)
 	for {
 		select {
 		case <-reap:

@@ -30,7 +30,8 @@ func (s *Serf) nextEvent() (e core.Event, ok bool) {
 	defer s.mu.Unlock()
 	s.delivering = s.core.HasEvent()
 	if s.delivering {
-		e, s.takenAt = s.core.NextEvent(), time.Now()
+		e = s.core.NextEvent()
+		s.takenAt = time.Now()
 	}
 	return e, s.delivering
 }
@@ -65,7 +66,8 @@ const stalledAfter = 10 * time.Second
 
 func (s *Serf) reportStall() {
 	s.mu.Lock()
-	busy, took := s.delivering, time.Since(s.takenAt)
+	busy := s.delivering
+	took := time.Since(s.takenAt)
 	s.mu.Unlock()
 	if busy && took >= stalledAfter {
 		s.log.Write(logs.SerfStalled, took)

@@ -75,7 +75,8 @@ func (u UserEvent) String() string { return "user-event: " + u.Name }
 func (s *Serf) UserEvent(name string, payload []byte, coalesce bool) (err error) {
 	e := message.Event{Name: []byte(name), Payload: payload, Coalesce: coalesce}
 	// The size is that at time 0. Otherwise an event that fits today would not fit next year.
-	raw, size := len(name)+len(payload), message.EventSize(len(name), len(payload))
+	raw := len(name) + len(payload)
+	size := message.EventSize(len(name), len(payload))
 	switch limit := setting(s.live().UserEventSizeLimit, defaults.UserEventSizeLimit); {
 	case raw > limit:
 		return &SizeError{size, limit, "user event exceeds configured limit of %d bytes before encoding"}

@@ -122,7 +122,8 @@ func (s *Serf) SetTagsContext(ctx context.Context, tags map[string]string) error
 		return err
 	}
 	s.mu.Lock()
-	s.meta, s.callersConf.Tags = meta, maps.Clone(tags)
+	s.meta = meta
+	s.callersConf.Tags = maps.Clone(tags)
 	s.callersConf.Init() // programs write into the map
 	s.mu.Unlock()
 	return s.Memberlist().UpdateNodeContext(ctx)

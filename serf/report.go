@@ -24,7 +24,8 @@ import (
 //	coordinate_resets                       unless coordinates are disabled
 //	encrypted                               true or false
 func (s *Serf) Stats() map[string]string {
-	c, stats := read(s, (*core.Core).Stats), map[string]string{}
+	c := read(s, (*core.Core).Stats)
+	stats := map[string]string{}
 	for key, value := range map[string]any{
 		"members": c.Members, "failed": c.Failed, "left": c.Left, "health_score": s.list.GetHealthScore(),
 		"member_time": c.MemberTime, "event_time": c.EventTime, "query_time": c.QueryTime,

@@ -96,7 +96,8 @@ func (s *Serf) State() SerfState { return s.advance(SerfAlive) }
 func (s *Serf) advance(to SerfState) (was SerfState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	was, s.state = s.state, max(s.state, to)
+	was = s.state
+	s.state = max(s.state, to)
 	return was
 }
 

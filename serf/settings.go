@@ -51,8 +51,10 @@ func (s *Serf) gossipInterval() time.Duration {
 // renewParams gives the protocol the settings that the timers of hashicorp/serf read.
 func (s *Serf) renewParams() {
 	s.step(func(c *core.Core, _ time.Time) {
-		conf, p := s.live(), c.Params()
-		p.MaxQueueDepth, p.MinQueueDepth = setting(conf.MaxQueueDepth, defaults.MaxQueueDepth), conf.MinQueueDepth
+		conf := s.live()
+		p := c.Params()
+		p.MaxQueueDepth = setting(conf.MaxQueueDepth, defaults.MaxQueueDepth)
+		p.MinQueueDepth = conf.MinQueueDepth
 		p.IntentTimeout = setting(conf.RecentIntentTimeout, defaults.RecentIntentTimeout)
 		p.ReconnectInterval = setting(conf.ReconnectInterval, defaults.ReconnectInterval)
 		c.Configure(p)

@@ -71,13 +71,16 @@ func (s *Serf) snapshotLoop() {
 // keepFlushed writes the changes of f within flushInterval, and a last time when stop is closed. While there is nothing to
 // write, the pauses between its looks at the file double up to longest.
 func keepFlushed(f *snapshot.File, longest time.Duration, stop <-chan struct{}, log *logs.Logger, metrics *meter.Meter, clocks func() message.Times) {
-	began, pause := time.Now(), flushInterval
-	due, changed := time.After(pause), f.Changed()
+	began := time.Now()
+	pause := flushInterval
+	due := time.After(pause)
+	changed := f.Changed()
 	for last := false; !last; {
 		flushed := make(chan struct{})
 		select {
 		case <-changed:
-			due, changed = time.After(flushInterval-time.Since(began)), nil
+			due = time.After(flushInterval - time.Since(began))
+			changed = nil
 			continue
 		case <-due:
 		case flushed = <-f.Requests():
@@ -91,7 +94,8 @@ func keepFlushed(f *snapshot.File, longest time.Duration, stop <-chan struct{}, 
 		if err != nil || written != snapshot.Nothing {
 			pause = flushInterval
 		}
-		due, changed = time.After(pause-time.Since(began)), f.Changed()
+		due = time.After(pause - time.Since(began))
+		changed = f.Changed()
 		switch {
 		case err != nil:
 			log.Write(logs.SerfSnapshotFailed, f.Path(), err)

@@ -42,7 +42,8 @@ func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logg
 		return nil, nil, err
 	}
 	s := &Snapshotter{file: file, clocks: file.State().Clocks}
-	in, drained := make(chan Event, 2048), make(chan struct{})
+	in := make(chan Event, 2048)
+	drained := make(chan struct{})
 	s.loops.Go(func() {
 		defer close(drained)
 		s.noteLoop(in, outCh, shutdownCh)
@@ -93,7 +94,9 @@ func (s *Snapshotter) raise(to message.Times) message.Times {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := &s.clocks
-	c.Member, c.Event, c.Query = max(c.Member, to.Member), max(c.Event, to.Event), max(c.Query, to.Query)
+	c.Member = max(c.Member, to.Member)
+	c.Event = max(c.Event, to.Event)
+	c.Query = max(c.Query, to.Query)
 	return *c
 }
 
