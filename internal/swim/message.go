@@ -58,7 +58,8 @@ func (m *Message) Decode(t wire.Type, body []byte) (err error) {
 		case wire.IsRequest(body):
 			err = m.Request.Decode(body)
 		default:
-			m.Type, err = wire.TypeAlive, m.Alive.DecodeShort(body)
+			m.Type = wire.TypeAlive
+			err = m.Alive.DecodeShort(body)
 		}
 	case wire.TypeSuspect:
 		_, err = m.Suspect.Decode(body)

@@ -92,7 +92,9 @@ func (c *change) add(n *Notice) {
 		c.now = n.Node
 		c.updated = c.updated || n.Kind == NoticeUpdate
 	case n.Kind == NoticeLeave:
-		c.now, c.left, c.why = nil, n.Node, n.Why
+		c.now = nil
+		c.left = n.Node
+		c.why = n.Why
 	}
 }
 

@@ -150,7 +150,8 @@ func (p *Params) Flags() (flags uint8) {
 	if p.Seal2 {
 		flags |= FlagSeal2
 	}
-	if p.Wires > 0 && p.ProbeInterval > 0 && p.StreamPings && p.Has(MechWires) {
+	canCheckCrashes := p.ProbeInterval > 0 && p.StreamPings
+	if p.Wires > 0 && canCheckCrashes && p.Has(MechWires) {
 		flags |= FlagWires
 	}
 	if flags != 0 || p.Identity.On { // otherwise the record has no tail, like that of v0.7.0

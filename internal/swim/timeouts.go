@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// scaleUnit makes a whole number of the factor for the cluster's size, and keeps three decimals.
+const scaleUnit = 1000
+
 // SuspicionTimes returns, for a table of n members, the number of confirmations wanted
 // and the shortest and the longest timeout. The shortest grows with log10(n), as does the
 // time that gossip needs to reach all members, so that a refutation can arrive (SWIM,
@@ -25,7 +28,7 @@ func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) 
 		probeInterval = time.Second
 	}
 	scale := math.Max(1, math.Log10(math.Max(1, float64(n))))
-	shortest = time.Duration(p.SuspicionMult) * time.Duration(scale*1000) * probeInterval / 1000
+	shortest = time.Duration(p.SuspicionMult) * time.Duration(scale*scaleUnit) * probeInterval / scaleUnit
 	return k, shortest, time.Duration(p.SuspicionMaxMult) * shortest
 }
 

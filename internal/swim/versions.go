@@ -74,7 +74,11 @@ func (r *Record) Versions(room *Versions) []byte {
 // BadVersions reports whether the lowest protocol version is 0 or above the highest, or the
 // tail is too long.
 func BadVersions(vsn []byte) bool {
-	return len(vsn) >= 3 && (vsn[0] == 0 || vsn[0] > vsn[1] || len(vsn) > VersionsLen+MaxTail)
+	if len(vsn) < 3 {
+		return false
+	}
+	lowest, highest := vsn[0], vsn[1]
+	return lowest == 0 || lowest > highest || len(vsn) > VersionsLen+MaxTail
 }
 
 // Mismatch says that a node speaks a version that the other side does not understand. It
@@ -101,7 +105,12 @@ func (p *Params) Mismatch(r *wire.NodeState) *Mismatch {
 	if len(r.Vsn) < 6 {
 		return &Mismatch{Node: string(r.Name), Min: OldestProtocol, Max: NewestProtocol}
 	}
-	pMin, pMax, pCur, dMin, dMax, dCur := r.Vsn[0], r.Vsn[1], r.Vsn[2], r.Vsn[3], r.Vsn[4], r.Vsn[5]
+	pMin := r.Vsn[0]
+	pMax := r.Vsn[1]
+	pCur := r.Vsn[2]
+	dMin := r.Vsn[3]
+	dMax := r.Vsn[4]
+	dCur := r.Vsn[5]
 	switch {
 	case pCur < OldestProtocol || pCur > NewestProtocol:
 		return &Mismatch{Node: string(r.Name), Version: pCur, Min: OldestProtocol, Max: NewestProtocol}
