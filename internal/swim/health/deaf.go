@@ -70,7 +70,8 @@ func (h *Health) Received(now time.Time) (lost time.Duration, wasDeaf bool) {
 	h.lastReceived = now
 	wasDeaf = h.Deaf()
 	if wasDeaf {
-		lost, h.deafSince = now.Sub(h.deafSince), time.Time{}
+		lost = now.Sub(h.deafSince)
+		h.deafSince = time.Time{}
 	}
 	return lost, wasDeaf
 }

@@ -96,7 +96,10 @@ func (h *Health) Refuted(now time.Time) { h.doubt.anyRefuted = now }
 
 // Doubtful reports whether this node keeps accusations to itself.
 func (h *Health) Doubtful(now time.Time) bool {
-	return h.p.Has(swim.MechDoubt) && h.doubt.doubtful(now) && !h.doubt.since.IsZero() && now.Sub(h.doubt.since) <= doubtFor
+	if !h.p.Has(swim.MechDoubt) || !h.doubt.doubtful(now) {
+		return false
+	}
+	return !h.doubt.since.IsZero() && now.Sub(h.doubt.since) <= doubtFor
 }
 
 // Unsettled reports whether a suspect has refuted in the last calmAfter intervals. Then a

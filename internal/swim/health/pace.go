@@ -55,15 +55,20 @@ const (
 	recoveryAcks = 3  // see NoteAck
 	maxRestarts  = 8  // see PausesInVain
 	skipCycle    = 3  // see SkipsRound
+
+	lagFallDivisor = 4 // one sample lowers the lag by this part of it at most: see NoteLag
+	suspectSlowing = 4 // the lag falls this many times slower while a member is suspect
+	indirectSteps  = 4 // the steps of an ack through a helper: see Grace
 )
 
 // NoteLag notes how long an ack has taken, or this process has not run; d is 0 for a probe without an ack. The lag falls by
 // a quarter at most, because a starved process serves some packets at once. While a member is suspect, it falls by a
 // sixteenth, because then the overload may go on for others. It rises in bounded steps, so that one long pause delays few probes.
 func (h *Health) NoteLag(d time.Duration) {
-	lag, fall := h.pace.lag, h.pace.lag/4
+	lag := h.pace.lag
+	fall := lag / lagFallDivisor
 	if h.table.Count(swim.Suspect) > 0 {
-		fall /= 4
+		fall /= suspectSlowing
 	}
 	h.pace.lag = min(max(d, lag-fall), 2*lag+h.p.ProbeInterval, maxLag*h.p.ProbeInterval)
 	h.pace.samples = min(h.pace.samples+1, firstSamples)
@@ -91,7 +96,8 @@ func (h *Health) NoteAck(rtt time.Duration, expected bool) {
 	}
 	slowest := slices.Max(p.recent[:])
 	if slowest <= h.timelyLag() {
-		p.lag, p.paused = min(p.lag, h.timelyLag()), false
+		p.lag = min(p.lag, h.timelyLag())
+		p.paused = false
 	}
 }
 
@@ -125,8 +131,11 @@ func (h *Health) Patience() time.Duration {
 	if !h.p.Has(swim.MechAdaptiveTimeout) {
 		return 0
 	}
-	return h.pace.lag * 3 / 2
+	return h.pace.patience()
 }
+
+// patience returns the recent round trips with a margin of one half.
+func (p *pace) patience() time.Duration { return p.lag * 3 / 2 }
 
 // Overloaded reports whether acks come late at present. Then a node begins no push/pull that only saves time.
 func (h *Health) Overloaded() bool { return h.Patience() > h.p.ProbeTimeout }
@@ -142,7 +151,13 @@ func (h *Health) Starved() bool {
 // fallsBehind reports whether acks come late, and not just because a link is slow: they take two intervals, health is worse
 // than one failed probe can make it, or these are the first probes, when the table may be too small for confirmations.
 func (h *Health) fallsBehind() bool {
-	return h.table.Live() > 1 && h.Overloaded() && (h.pace.lag > 2*h.p.ProbeInterval || h.score > h.p.IndirectChecks || h.pace.samples < firstSamples)
+	if h.table.Live() <= 1 || !h.Overloaded() {
+		return false
+	}
+	veryLate := h.pace.lag > 2*h.p.ProbeInterval
+	poorHealth := h.score > h.p.IndirectChecks
+	firstProbes := h.pace.samples < firstSamples
+	return veryLate || poorHealth || firstProbes
 }
 
 // SkipsRound reports whether the round that is due starts no probe. A node probes a third as often while its probes
@@ -206,7 +221,7 @@ func (h *Health) Grace(late time.Duration) time.Duration {
 	if !h.p.Has(swim.MechPauseCheck) || late <= pauseFloor {
 		return 0
 	}
-	return 4 * min(late, h.p.ProbeTimeout)
+	return indirectSteps * min(late, h.p.ProbeTimeout)
 }
 
 // Paused notes that this process has not run for d.
@@ -214,5 +229,6 @@ func (h *Health) Paused(d time.Duration) {
 	h.lastAnswer = h.lastAnswer.Add(d) // the pause is no silence of the others
 	h.NoteLag(d)
 	h.pace.paused, h.pace.samples = true, firstSamples // the pause explains the lag
-	h.pace.acks, h.pace.pauses = 0, min(h.pace.pauses+1, maxRestarts+1)
+	h.pace.acks = 0
+	h.pace.pauses = min(h.pace.pauses+1, maxRestarts+1)
 }
