@@ -65,7 +65,8 @@ func (k *checker) members() {
 	c := k.c
 	unheard := 0
 	for _, m := range c.table.All() {
-		n, r := m.Record(), detailsOf(m)
+		n := m.Record()
+		r := detailsOf(m)
 		if (r.suspicion != nil) != (n.State == swim.Suspect) {
 			k.broken.Add("%q is in state %d with suspicion %v", n.Name, n.State, r.suspicion != nil)
 		} else if r.suspicion != nil {
@@ -123,7 +124,9 @@ func (k *checker) suspicion(m *member, sp *suspicion) {
 
 // endsInTime reports whether a suspicion without a final probe has the right deadline.
 func (k *checker) endsInTime(sp *suspicion) bool {
-	c, ends, due := k.c, sp.timer.At(), sp.deadline()
+	c := k.c
+	ends := sp.timer.At()
+	due := sp.deadline()
 	if ends.Before(due) {
 		asksForVerdict := !sp.askVerdictAt.IsZero()
 		reminds := sp.mayRemind(&c.p) && !ends.Before(sp.remindAt)
@@ -182,7 +185,8 @@ func (k *checker) wires() {
 	}
 	for _, a := range c.crashChecks.active {
 		m := a.member
-		if m.Gone() || m.Incarnation() != a.incarnation || detailsOf(m).leaveCheck != nil || c.awaited[a.seq] != a {
+		superseded := m.Gone() || m.Incarnation() != a.incarnation || detailsOf(m).leaveCheck != nil
+		if superseded || c.awaited[a.seq] != a {
 			k.broken.Add("the crash check of %q has outlived its reason", m.Name())
 		}
 	}
@@ -226,7 +230,10 @@ func (k *checker) deadlines() {
 	if reasons != c.timers.Len() {
 		k.broken.Add("%d deadlines for %d reasons", c.timers.Len(), reasons)
 	}
-	if c.Queued() > 0 && c.p.GossipInterval > 0 && c.p.GossipNodes > 0 && !c.rounds[roundLoad].Scheduled() && (c.pacer.Loaded() || !c.rounds[roundGossip].Scheduled()) {
+	gossips := c.p.GossipInterval > 0 && c.p.GossipNodes > 0
+	ordinaryRoundComes := !c.pacer.Loaded() && c.rounds[roundGossip].Scheduled()
+	roundComes := c.rounds[roundLoad].Scheduled() || ordinaryRoundComes
+	if c.Queued() > 0 && gossips && !roundComes {
 		k.broken.Add("%d messages queued and no gossip round to come", c.Queued())
 	}
 }

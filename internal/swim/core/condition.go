@@ -50,7 +50,8 @@ func (c *Core) IsOnlySeed() bool { return c.Alone() && c.heal.OnlyOwnSeeds() }
 // have refuted already, if the suspicion waited in the same socket buffer.
 func (c *Core) noteOwnDeath(now time.Time, incarnation uint32, from string) {
 	known := func(e swim.Evidence) bool { return e.Kind == swim.EvidenceDeclared && uint32(e.N) == incarnation }
-	if !c.leaving && from != c.p.Name && len(from) <= swim.MaxNameLen && !slices.ContainsFunc(historyOf(c.self).evidence, known) {
+	byAnotherMember := from != c.p.Name && len(from) <= swim.MaxNameLen
+	if !c.leaving && byAnotherMember && !slices.ContainsFunc(historyOf(c.self).evidence, known) {
 		c.note(now, c.self, swim.Evidence{Kind: swim.EvidenceDeclared, From: from, N: int(incarnation)})
 	}
 }
@@ -72,5 +73,8 @@ func (c *Core) ReachableBesides(now time.Time, name string, n int) (some []*swim
 }
 
 func (c *Core) shouldAnswer(now time.Time, m *member) bool {
-	return !c.leaving && !c.health.Overloaded() && c.isPartner(now, m) && c.p.PingsOverStream(&m.Record().Node)
+	if c.leaving || c.health.Overloaded() {
+		return false
+	}
+	return c.isPartner(now, m) && c.p.PingsOverStream(&m.Record().Node)
 }

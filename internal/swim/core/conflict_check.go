@@ -40,12 +40,14 @@ func (r *conflictCheck) handleClaim(c *Core, now time.Time, a *wire.Alive, port 
 	if r.node != nil && now.Sub(r.pinged) < pause {
 		return
 	}
-	claimed, at := cloneAlive(a, port), swim.AddrPort(a.Addr, port)
+	claimed := cloneAlive(a, port)
+	at := swim.AddrPort(a.Addr, port)
 	c.awaited.forget(r.seq, r)
 	r.answered = r.answered && r.node.AddrPort() == at
 	r.node = &swim.Node{Name: c.p.Name, Addr: claimed.Addr, Port: port, Meta: claimed.Meta}
 	r.node.SetVersions(a.Vsn)
-	r.seq, r.pinged = c.awaitAck(r), now
+	r.seq = c.awaitAck(r)
+	r.pinged = now
 	// The ping has no source address, so the answer goes to where the ping comes from. It has a source
 	// name, because a node with RequireNodeNames cannot answer otherwise.
 	ping := wire.Ping{SeqNo: r.seq, Node: wire.Bytes(c.p.Name), SourceNode: wire.Bytes(c.p.Name)}
@@ -60,7 +62,8 @@ func (r *conflictCheck) onAck(c *Core, _ time.Time, in *swim.Message) {
 	if c.leaving {
 		return
 	}
-	self, other := c.self.Record(), r.node
+	self := c.self.Record()
+	other := r.node
 	if !r.listed {
 		c.conflict(c.self, &wire.Alive{Addr: other.Addr, Meta: other.Meta}, other.Port)
 		return

@@ -178,12 +178,18 @@ func New(p swim.Params, rng *rand.Rand) *Core {
 
 // Configure replaces all settings except Name, Wires and Identity, which this node has announced.
 func (c *Core) Configure(p swim.Params) {
-	p.Name, p.Wires, p.Identity = c.p.Name, c.p.Wires, c.p.Identity
+	p.Name = c.p.Name
+	p.Wires = c.p.Wires
+	p.Identity = c.p.Identity
 	c.p = p
 	if p.GossipInterval <= 0 {
 		c.timers.Remove(&c.rounds[roundGossip])
 	}
 }
+
+// With Params.UserPings, the first probe comes in the first 1/firstProbeDivisor of the second
+// ProbeInterval.
+const firstProbeDivisor = 4
 
 // Start announces self, at its first incarnation, and begins to probe, to gossip and to
 // push/pull. Each of these begins at a random phase, because nodes that are started
@@ -212,7 +218,7 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 	if c.p.ProbeInterval > 0 {
 		first := swim.RandomUpTo(c.rng, c.p.ProbeInterval)
 		if c.p.UserPings { // hashicorp/memberlist gives the program a whole interval to set that delegate up
-			first = c.p.ProbeInterval + first/4
+			first = c.p.ProbeInterval + first/firstProbeDivisor
 		}
 		c.timers.Set(now, &c.rounds[roundProbe], now.Add(first))
 	}

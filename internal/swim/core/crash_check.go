@@ -39,6 +39,10 @@ const (
 	crashShare     = 4
 	crashIntervals = 10
 
+	// A crash check of a silent member lasts Params.AlarmTime, but at least crashCheckTimeouts
+	// ack timeouts.
+	crashCheckTimeouts = 4
+
 	// After maxFalseAlarms within falseAlarmTime, something in the network closes streams. Then
 	// silence after a broken wire proves nothing, and only refusals count.
 	maxFalseAlarms = 3
@@ -162,8 +166,13 @@ func (a *crashCheck) verdictDue(p *swim.Params) (due time.Time, ok bool) {
 	if !a.witness || sp == nil || sp.witnessedAt.IsZero() {
 		return time.Time{}, false
 	}
-	return swim.MaxTime(a.began.Add(max(a.timeout, p.RestartTolerance)), sp.witnessedAt.Add(a.timeout*3/4)), true
+	answerDue := a.began.Add(max(a.timeout, p.RestartTolerance))
+	callOutDue := sp.witnessedAt.Add(a.callOutTime())
+	return swim.MaxTime(answerDue, callOutDue), true
 }
+
+// callOutTime returns how long the member has to call out once enough witnesses are known.
+func (a *crashCheck) callOutTime() time.Duration { return a.timeout * 3 / 4 }
 
 // onTimer makes this node a witness or ends the crash check if the member has been silent for long
 // enough. While the crash check lasts, it pings the member again.
@@ -171,7 +180,7 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
 	silenceMisleads := a.paused || c.health.Starved() || c.crashChecks.wiresAreReset(now)
 	silenceCounts := a.refusals > 0 || !silenceMisleads
-	if silent >= max(c.p.AlarmTime(), 4*a.timeout) || c.health.WaitsToHear(now) {
+	if silent >= max(c.p.AlarmTime(), crashCheckTimeouts*a.timeout) || c.health.WaitsToHear(now) {
 		if !silenceCounts || !a.declareCrashed(c, now) {
 			c.endCrashCheck(a.member)
 		}
@@ -252,7 +261,9 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 		a.schedule(c, now)
 	}
 	// Without a broken wire of its own, this node may depend on another's verdict: see declareCrashed.
-	if (a == nil || !a.broken) && len(sp.witnesses) == 1 && sp.finalProbe == nil && sp.allowsFinalProbe(&c.p) {
+	ownWireBroke := a != nil && a.broken
+	awaitsFinalProbe := sp.finalProbe == nil && sp.allowsFinalProbe(&c.p)
+	if !ownWireBroke && len(sp.witnesses) == 1 && awaitsFinalProbe {
 		sp.askVerdictAt = now.Add(max(c.finalProbeTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
 		c.awaitEnd(now, m)
 	}
@@ -292,7 +303,10 @@ func (c *Core) tellVerdict(now time.Time, to *member) {
 
 // declareCrashed declares the member dead if the crash check may, and reports whether it did.
 func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
-	if due, ok := a.verdictDue(&c.p); !ok || now.Before(due) || c.health.WaitsToHear(now) || c.tooManyCrashes(now, a.member) {
+	if due, ok := a.verdictDue(&c.p); !ok || now.Before(due) {
+		return false
+	}
+	if c.health.WaitsToHear(now) || c.tooManyCrashes(now, a.member) {
 		return false
 	}
 	if !a.broken && c.hasLivingNeighbour(now, a.member) {
@@ -306,7 +320,8 @@ func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
 // tooManyCrashes reports whether more members seem to crash together than crash checks may declare
 // dead. The suspect m counts once, however often it has crashed.
 func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
-	all, recent := &c.crashChecks, c.crashChecks.recentCrashes(&c.p, now)
+	all := &c.crashChecks
+	recent := all.recentCrashes(&c.p, now)
 	failing := c.table.Count(swim.Suspect) + len(recent)
 	if recent[m.Name()] {
 		failing--
@@ -395,7 +410,9 @@ func (c *Core) restartCrashChecks(now time.Time) {
 			continue
 		}
 		c.end(&a.ping, a)
-		a.refusals, a.paused, a.tried = 0, true, now
+		a.refusals = 0
+		a.paused = true
+		a.tried = now
 		a.start(c, now, a.member, a, a.broken)
 		a.schedule(c, now)
 	}

@@ -59,7 +59,8 @@ func (c *Core) streamWait(now time.Time, m *member) time.Duration {
 	mayAnswer := len(sp.confirmers) < max(1, sp.k) || sp.spared > 0
 	earlyVerdict := sp.declaredDead && now.Before(sp.earliestVerdict(&c.p))
 	needsOwnProof := mayAnswer || earlyVerdict || c.keyed(m) // no liar may remove a member with a key that answers
-	if mayHaveCrashed || needsOwnProof || sp.accusedBy(c.p.Name) || !c.p.PingsOverStream(&m.Record().Node) {
+	dialsAtOnce := mayHaveCrashed || needsOwnProof || sp.accusedBy(c.p.Name)
+	if dialsAtOnce || !c.p.PingsOverStream(&m.Record().Node) {
 		return 0
 	}
 	return swim.Stagger(c.rng, c.table.Count(swim.Alive), finalProbeDialers, c.p.ProbeTimeout)
@@ -124,7 +125,8 @@ func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 	l := new(finalProbe)
 	sp.finalProbe = l
 	l.start(c, now, m, l, sp.declaredDead && len(sp.witnesses) > 0)
-	end, wait := now.Add(l.timeout), c.streamWait(now, m)
+	end := now.Add(l.timeout)
+	wait := c.streamWait(now, m)
 	if wait > 0 {
 		l.streamAt = now.Add(l.timeout/2 + wait)
 	}
@@ -155,10 +157,13 @@ func (l *finalProbe) streamAfter(c *Core) time.Duration {
 func (s *suspicion) earliestVerdict(p *swim.Params) time.Time {
 	wait := p.ProbeTimeout
 	if len(s.witnesses) == 0 && !s.refused {
-		wait = max(wait, min(cmp.Or(s.capped, s.min)/4*3, maxVerdictWait))
+		wait = max(wait, min(s.timeToRefute(), maxVerdictWait))
 	}
 	return s.start.Add(wait)
 }
+
+// timeToRefute returns three quarters of the shortest suspicion: see earliestVerdict.
+func (s *suspicion) timeToRefute() time.Duration { return cmp.Or(s.capped, s.min) / 4 * 3 }
 
 // maxVerdictWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
 const maxVerdictWait = 10 * time.Second
@@ -229,7 +234,9 @@ func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
 	if sp.check != nil {
 		sp.check.end(c)
 	}
-	sp.start, sp.refused, sp.endsBy = answered, false, time.Time{}
+	sp.start = answered
+	sp.refused = false
+	sp.endsBy = time.Time{}
 	c.awaitEnd(now, m)
 	// m was seen to crash or was declared dead, and now it answers again and again without a refutation.
 	// So m is a new process that has not joined, or has joined another cluster. Its table tells which, but

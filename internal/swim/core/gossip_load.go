@@ -154,10 +154,12 @@ func (c *Core) announcedMetaChange() bool {
 // from the classes of InOrder(first), one after the other. If m reads short records, m gets joins and metadata changes in that
 // form, or an offer of them. fillByClass returns the bytes that it has used, and whether some updates had no room.
 func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, full bool) {
-	room, offers := c.p.PacketRoom, c.gossip.Offers()
+	room := c.p.PacketRoom
+	offers := c.gossip.Offers()
 	waiting := c.gossip.Len()
 	for _, class := range gossip.InOrder(first) {
-		queue, short := c.gossip.Of(class), class >= gossip.Join && m.Record().ReadsShort()
+		queue := c.gossip.Of(class)
+		short := class >= gossip.Join && m.Record().ReadsShort()
 		// The queue knows the length of the long form. So it chooses again for the room that shorter forms leave.
 		var taken *transmit.Entry[update]
 		for used == 0 || used < room {
@@ -167,7 +169,9 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 			}
 			for ; chosen != nil; waiting-- {
 				e := chosen
-				chosen, e.Next, taken = e.Next, taken, e
+				chosen = e.Next
+				e.Next = taken
+				taken = e
 				if short && c.mayOffer(e.Value.About) {
 					used += offers.Add(&e.Value, e.Value.About.Name(), c.p.Name)
 				} else {
@@ -194,7 +198,8 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 // its class, because the change must now refute the accusation at all members.
 func (c *Core) classOf(n *update) table.Class {
 	e := n.About.Update
-	replacesRefutation := n.Class == gossip.MetaChange && e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive
+	refutationQueued := e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive
+	replacesRefutation := n.Class == gossip.MetaChange && refutationQueued
 	if n.About == c.self || replacesRefutation {
 		return gossip.Accusation
 	}
@@ -204,8 +209,12 @@ func (c *Core) classOf(n *update) table.Class {
 // mayOffer reports whether a member that reads short records gets an offer of m's record in its place. Records
 // with keys are always sent. The name of this node must be short, so that an offer is shorter than its records.
 func (c *Core) mayOffer(m *member) bool {
-	return c.pacer.MayOffer(len(m.Record().Meta)) && c.gossip.Offers().Len() < wire.MaxOffered && c.self != nil &&
-		len(c.p.Name) <= gossip.OfferAbove && len(m.Name()) <= math.MaxUint8 && !c.p.Identity.On && foreignVersions(m) == nil
+	if !c.pacer.MayOffer(len(m.Record().Meta)) || c.gossip.Offers().Len() >= wire.MaxOffered {
+		return false
+	}
+	namesFit := len(c.p.Name) <= gossip.OfferAbove && len(m.Name()) <= math.MaxUint8
+	mayHaveKey := c.p.Identity.On || foreignVersions(m) != nil
+	return c.self != nil && namesFit && !mayHaveKey
 }
 
 // handleOffer asks for the offered records that may be new. The request goes to the known address of a member
@@ -248,7 +257,8 @@ func (c *Core) handleRequest(now time.Time, r *wire.Request) {
 	if to == nil || to.Addr() != at || !c.pacer.MayAnswerRequest(now) {
 		return
 	}
-	bytes, first := 0, len(c.fx.Datagrams)
+	bytes := 0
+	first := len(c.fx.Datagrams)
 	for bit, m := range about {
 		if r.Wanted>>bit&1 == 0 || m.State() != swim.Alive || detailsOf(m).leaveCheck != nil {
 			continue

@@ -51,7 +51,8 @@ func (c *Core) Select(sel swim.Selection) { c.selection = sel }
 // choose returns up to k random members that are eligible and selected. The preferred
 // member comes first if it is eligible.
 func (c *Core) choose(k int, eligible func(*member) bool) []*member {
-	pool, preferred := c.selection.Pool, c.table.Named(c.selection.Preferred)
+	pool := c.selection.Pool
+	preferred := c.table.Named(c.selection.Preferred)
 	if pool == nil && preferred == nil {
 		return c.table.Pick(k, c.rng, eligible)
 	}
@@ -60,7 +61,8 @@ func (c *Core) choose(k int, eligible func(*member) bool) []*member {
 		k--
 	}
 	picked := c.table.Pick(k, c.rng, func(m *member) bool {
-		return eligible(m) && c.selection.Allows(m.Name()) && !(first && m == preferred)
+		chosenAlready := first && m == preferred
+		return eligible(m) && c.selection.Allows(m.Name()) && !chosenAlready
 	})
 	if first {
 		return c.table.Lead(preferred)
@@ -83,12 +85,14 @@ func (c *Core) patternTarget(now time.Time, i, limit int, hasUpdates bool) *memb
 		return nil
 	}
 	var step int
-	switch sent := c.gossip.LeastSent(); {
-	case hasUpdates && sent >= 0 && sent%gossip.PatternStep == 0:
+	sent := c.gossip.LeastSent()
+	sendsUpdates := hasUpdates && sent >= 0
+	switch {
+	case sendsUpdates && sent%gossip.PatternStep == 0:
 		step = sent / gossip.PatternStep
 	case hasUpdates && sent == anywhereEvery && c.prefersZone():
 		step = anywhereEvery // patternMember takes this step among all members, like step 0: see zones.go
-	case (!hasUpdates || sent < 0) && c.p.UserGossip && i%gossip.PatternStep == 0:
+	case !sendsUpdates && c.p.UserGossip && i%gossip.PatternStep == 0:
 		step = c.pacer.UserStep()
 	default:
 		return nil
@@ -109,7 +113,9 @@ func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
 
 // followsPattern reports whether targets may be chosen by their rank.
 func (c *Core) followsPattern() bool {
-	return c.table.Live() >= 2 && c.self != nil && c.p.Has(swim.MechPattern) && c.selection.Pool == nil && c.selection.Preferred == ""
+	inCluster := c.table.Live() >= 2 && c.self != nil
+	userSelects := c.selection.Pool != nil || c.selection.Preferred != ""
+	return inCluster && c.p.Has(swim.MechPattern) && !userSelects
 }
 
 // turnTarget returns the member that gets packet i of a shortened round, or nil if a random one gets it.

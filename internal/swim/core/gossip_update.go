@@ -31,7 +31,9 @@ func appendUpdate(dst []byte, n *update) []byte {
 
 // recordOf returns the message of an update of the kind alive. Its version bytes may be in room.
 func recordOf(n *update, room *swim.Versions) wire.Alive {
-	m, incarnation, vsn := n.About.Record(), n.Incarnation, versionsOf(n.About, room)
+	m := n.About.Record()
+	incarnation := n.Incarnation
+	vsn := versionsOf(n.About, room)
 	if s := signedOf(n.About); s != nil && s.entry.Node != nil {
 		m, incarnation = s.entry.Node, s.entry.Incarnation
 	}

@@ -32,7 +32,8 @@ func (c *Core) ClusterIDs() swim.ClusterIDs { return c.reconcile.ClusterIDs() }
 
 // setHealTimer sets the timer for the next step of the search.
 func (c *Core) setHealTimer(now time.Time) {
-	if t, due := &c.rounds[roundHeal], c.heal.Next(); due.IsZero() {
+	t := &c.rounds[roundHeal]
+	if due := c.heal.Next(); due.IsZero() {
 		c.timers.Remove(t)
 	} else if !t.Scheduled() || !due.Equal(t.At()) {
 		c.timers.Set(now, t, due)

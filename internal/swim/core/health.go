@@ -42,7 +42,10 @@ func (c *Core) deafTo(now time.Time, p *probe) bool {
 // it is suspected, but its own packets may still arrive. So a short fault in one
 // direction does not make it dead. Each round of probes calls callOut, because failed probes end seconds apart.
 func (c *Core) callOut(now time.Time) {
-	if c.self == nil || c.leaving || !c.health.CallOutIsDue(now, c.own.announced) || !c.renew(0) {
+	if c.self == nil || c.leaving || !c.health.CallOutIsDue(now, c.own.announced) {
+		return
+	}
+	if renewed := c.renew(0); !renewed {
 		return
 	}
 	c.announce(now)

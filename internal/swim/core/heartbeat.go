@@ -90,7 +90,8 @@ func (h heartbeat) maybeProbe(c *Core, now time.Time) {
 		return
 	}
 	m := c.table.Named(h.Name())
-	if m.State() == swim.Alive && detailsOf(m).probe == nil && c.extraStarted < extraProbes && c.rng.IntN(c.table.Live()) < watchProbers {
+	needsProbe := m.State() == swim.Alive && detailsOf(m).probe == nil
+	if needsProbe && c.extraStarted < extraProbes && c.rng.IntN(c.table.Live()) < watchProbers {
 		c.extraStarted++
 		c.startProbe(now, m)
 	}

@@ -43,7 +43,9 @@ func (c *Core) credentialOf(vsn []byte) (k credential) {
 	if c.p.Identity.Authority {
 		k.until = shown.Until()
 	}
-	k.key, k.started, k.signed = shown.Key, shown.Started, shown.Signature != nil
+	k.key = shown.Key
+	k.started = shown.Started
+	k.signed = shown.Signature != nil
 	return k
 }
 
@@ -92,11 +94,14 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 	if m == nil {
 		return false, false
 	}
-	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
+	have := c.credentialOf(foreignVersions(m))
+	got := c.credentialOf(a.Vsn)
 	if m == c.self && swim.AddrPort(a.Addr, a.Port) != m.Addr() {
 		return true, false // conflictCheck.handleClaim needs the certificate
 	}
-	return true, have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation() && got.started <= have.started
+	provenKey := have.signed && have.sameKey(got)
+	later := a.Incarnation > m.Incarnation() || got.started > have.started
+	return true, provenKey && !later
 }
 
 // Refusal returns why the credential in a record is not enough for a member. A key that this node knows
@@ -124,54 +129,119 @@ func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
 	return !refused
 }
 
+// recordDiff says how a received record differs from the one that the table has of its member.
+type recordDiff struct {
+	have    credential // in the table
+	got     credential // in the received record
+	sameKey bool       // both have a key, and it is the same
+	newer   bool       // the received incarnation is higher
+	moved   bool       // the received address is another one
+}
+
+// signedByKnownKey reports whether the received record is signed with the key in the table.
+func (d *recordDiff) signedByKnownKey() bool { return d.sameKey && d.got.signed }
+
+// provenKey reports whether the table has a signed record with the received key.
+func (d *recordDiff) provenKey() bool { return d.sameKey && d.have.signed }
+
+// isOld reports whether the table has a signed record that makes the received one needless.
+func (d *recordDiff) isOld() bool {
+	restartedElsewhere := d.moved && d.got.signed && d.got.started > d.have.started
+	return d.provenKey() && !d.newer && !restartedElsewhere
+}
+
+// winsByCertificate reports whether the received record takes the name because its certificate
+// lasts longer. That works even against a thief who answers with the former key.
+func (d *recordDiff) winsByCertificate() bool {
+	lastsLonger := d.got.until > d.have.until
+	claimsKeyedName := d.moved && d.have.key != nil
+	contests := d.newer || claimsKeyedName
+	return lastsLonger && !d.provenKey() && contests
+}
+
 // screen applies the rules for keys to a record of m, which is another member. moved says that the record has
 // another address than m. screen returns true if the caller must go on with the usual rules for an alive message.
 func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool {
-	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
-	sameKey, newer := have.sameKey(got), a.Incarnation > m.Incarnation()
-	oldAddressCheck := oldAddressCheckAt(m, swim.AddrPort(a.Addr, a.Port))
-	if sameKey && got.signed && !newer && !moved && got.started > knownStart(m, have) {
-		c.noteLaterStart(m, got.started)
+	d := recordDiff{
+		have:  c.credentialOf(foreignVersions(m)),
+		got:   c.credentialOf(a.Vsn),
+		newer: a.Incarnation > m.Incarnation(),
+		moved: moved,
 	}
-	provenKey := sameKey && have.signed
-	otherKey := got.key != nil && !sameKey
-	restartedElsewhere := moved && got.signed && got.started > have.started
-	claimsKeyedName := moved && have.key != nil
+	d.sameKey = d.have.sameKey(d.got)
+
+	mayBeRestart := d.signedByKnownKey() && !d.newer && !moved
+	if mayBeRestart && d.got.started > knownStart(m, d.have) {
+		c.noteLaterStart(m, d.got.started)
+	}
+
 	switch {
-	case provenKey && !newer && !restartedElsewhere:
-		return false // old updates
-	case got.until > have.until && !provenKey && (newer || claimsKeyedName):
-		// The certificate that lasts longer wins, even against a thief who answers with the former key.
+	case d.isOld():
+		return false
+	case d.winsByCertificate():
 		if c.accepts(now, a) {
 			c.replace(now, m, a, a.Port)
 		}
 		return false
-	case sameKey && got.started < c.latestStart(m, have) && (!moved || oldAddressCheck == nil || oldAddressCheck.left):
-		// A liar may have driven the incarnation of a former process up, and recorded it. Or m's clock was set back.
-		if !moved && (newer || !have.signed) {
+	case c.isOfFormerProcess(m, a, &d):
+		// A liar may have driven the incarnation of a former process up, and recorded it. Or m's
+		// clock was set back.
+		if !moved && (d.newer || !d.have.signed) {
 			c.hearsay(now, m, a)
 		}
 		return false
-	case sameKey && got.signed && newer:
+	case d.signedByKnownKey() && d.newer:
 		return true
-	case moved: // a claim: the name moves only when m is gone
-		if m.Gone() && got.until > 0 && got.until < have.until && !sameKey {
-			c.trace(swim.TraceEvent{Kind: swim.TraceIdentity, Node: m.Name(), Reason: reason.ShorterCertificate})
-		}
-		return got.until >= have.until && (newer || got.key != nil || !c.p.Identity.Require) && c.accepts(now, a)
-	case have.key == nil && m.Gone():
-		return c.accepts(now, a)
-	case have.key == nil:
-		// Only m itself can show its first key. Otherwise a liar could lock m out with a key of its own.
-		if wire.HasIdentity(a.Vsn) {
-			a.Vsn = wire.Credential{}.Into(a.Vsn)
-			c.queryRecord(now, m)
-		}
-		return true
-	case newer || otherKey || (!have.signed && !isAsIn(m, a)):
+	case moved:
+		return c.screenClaim(now, m, a, &d)
+	case d.have.key == nil:
+		return c.screenKeyless(now, m, a)
+	}
+
+	// m has a key, and the record proves nothing. If it says something new, m itself is asked.
+	otherKey := d.got.key != nil && !d.sameKey
+	differsFromUnsigned := !d.have.signed && !isAsIn(m, a)
+	if d.newer || otherKey || differsFromUnsigned {
 		c.hearsay(now, m, a)
 	}
 	return false
+}
+
+// isOfFormerProcess reports whether a record has m's key, but an earlier start than the latest one.
+// A record with the address of the name's former owner does not count, unless that owner has left.
+func (c *Core) isOfFormerProcess(m *member, a *wire.Alive, d *recordDiff) bool {
+	if !d.sameKey || d.got.started >= c.latestStart(m, d.have) {
+		return false
+	}
+	formerOwner := oldAddressCheckAt(m, swim.AddrPort(a.Addr, a.Port))
+	return !d.moved || formerOwner == nil || formerOwner.left
+}
+
+// screenClaim is screen for a record from another address. Such a record is only a claim: the name
+// moves when m is gone.
+func (c *Core) screenClaim(now time.Time, m *member, a *wire.Alive, d *recordDiff) bool {
+	if d.got.until < d.have.until {
+		otherCertifiedKey := d.got.until > 0 && !d.sameKey
+		if m.Gone() && otherCertifiedKey {
+			c.trace(swim.TraceEvent{Kind: swim.TraceIdentity, Node: m.Name(), Reason: reason.ShorterCertificate})
+		}
+		return false
+	}
+	mayClaim := d.newer || d.got.key != nil || !c.p.Identity.Require
+	return mayClaim && c.accepts(now, a)
+}
+
+// screenKeyless is screen for a record from m's address, if this node knows no key of m.
+func (c *Core) screenKeyless(now time.Time, m *member, a *wire.Alive) bool {
+	if m.Gone() {
+		return c.accepts(now, a)
+	}
+	// Only m itself can show its first key. Otherwise a liar could lock m out with a key of its own.
+	if wire.HasIdentity(a.Vsn) {
+		a.Vsn = wire.Credential{}.Into(a.Vsn)
+		c.queryRecord(now, m)
+	}
+	return true
 }
 
 // latestStart returns the start of m's process, or that of a later one with m's key which claims m's name. So recordings
@@ -266,7 +336,8 @@ func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {
 
 // hasSigned reports whether the signature of a leave message is by m's key, and not from a former process.
 func (c *Core) hasSigned(m *member, d *wire.Dead) bool {
-	have, got := c.credentialOf(foreignVersions(m)), d.Credential()
+	have := c.credentialOf(foreignVersions(m))
+	got := d.Credential()
 	return bytes.Equal(got.Key, have.key) && got.Started >= knownStart(m, have)
 }
 

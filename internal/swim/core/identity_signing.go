@@ -104,7 +104,8 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 		return
 	}
 	if s.IsLeave {
-		signedOf(c.self).leaveSig, c.signing.leaveQueued = s.shown().LeaveSig(), false
+		signedOf(c.self).leaveSig = s.shown().LeaveSig()
+		c.signing.leaveQueued = false
 		c.queueDead(now, c.self, c.p.Name)
 	} else {
 		keepSigned(c.self, s)
@@ -130,7 +131,8 @@ func (c *Core) Signed(now time.Time, s *Statement) {
 
 func keepSigned(m *member, s *Statement) {
 	h := editHistory(m)
-	h.versions, h.signed = s.versions(), &signed{entry: s.entry}
+	h.versions = s.versions()
+	h.signed = &signed{entry: s.entry}
 }
 
 // afterSignature makes ticket wait for the signature, and then for the gossip. An older ticket that waits for a

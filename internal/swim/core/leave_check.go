@@ -192,15 +192,19 @@ type exitCheck struct {
 // mayRunOriginal reports whether m announces nothing that hashicorp/memberlist lacks.
 func mayRunOriginal(m *member) bool { return m.Record().Flags == 0 }
 
+// The first step of an exit check waits for at least 1/exitCheckDivisor of the ack timeout.
+const exitCheckDivisor = 16
+
 // startExitCheck begins the check, if it suits the member. The timer of f must be set.
 // All members ask at the same moment, so the cluster must be small: see leaveDirect.
 func (f *leaveCheck) startExitCheck(c *Core, now time.Time) {
 	m := f.member
-	if !mayRunOriginal(m) || f.listed || c.table.Live() > leaveDirect || !c.heard(now, m) {
+	suitsMember := mayRunOriginal(m) && !f.listed && c.heard(now, m)
+	if !suitsMember || c.table.Live() > leaveDirect {
 		return
 	}
 	rtt := c.roundTripOf(m)
-	first := now.Add(max(c.ackTimeout(m)/16, 2*rtt.Average(), rtt.Timeout()))
+	first := now.Add(max(c.ackTimeout(m)/exitCheckDivisor, 2*rtt.Average(), rtt.Timeout()))
 	if rtt.Mean == 0 || !first.Before(f.timer.At()) || !c.p.PingsOverStream(&m.Record().Node) {
 		return
 	}
@@ -213,7 +217,8 @@ func (f *leaveCheck) startExitCheck(c *Core, now time.Time) {
 
 // checkExit believes the leave message, or asks again. All pings have one number, so that a late ack counts.
 func (f *leaveCheck) checkExit(c *Core, now time.Time) {
-	m, e := f.member, &f.exit
+	m := f.member
+	e := &f.exit
 	switch {
 	case e.answered && f.stream != 0: // the member is slow, so its silence proves nothing
 		c.timers.Set(now, &f.timer, e.until)

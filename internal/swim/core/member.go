@@ -128,7 +128,8 @@ func keepForeignVersions(m *member, vsn []byte) {
 
 // areOwnVersions reports whether vsn are the version bytes of this node. They may have lost flags on their way.
 func (c *Core) areOwnVersions(vsn []byte) bool {
-	r, foreign := c.self.Record(), swim.HasForeignTail(vsn)
+	r := c.self.Record()
+	foreign := swim.HasForeignTail(vsn)
 	if c.p.Identity.On {
 		key := c.credentialOf(vsn).key
 		foreign = key != nil && !bytes.Equal(key, c.signing.own.Key)
@@ -155,7 +156,13 @@ func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 
 // AnnounceFlag sets or clears a flag of this node, and tells the cluster if that is a change.
 func (c *Core) AnnounceFlag(now time.Time, flag uint8, set bool) {
-	if c.self == nil || (c.self.Record().Flags&flag != 0) == set || c.leaving || !c.renew(0) {
+	if c.self == nil || c.leaving {
+		return
+	}
+	if isSet := c.self.Record().Flags&flag != 0; isSet == set {
+		return
+	}
+	if renewed := c.renew(0); !renewed {
 		return
 	}
 	n := c.self.Record().Copy()

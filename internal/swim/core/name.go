@@ -63,7 +63,7 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 		c.conflictCheck.handleClaim(c, now, a, port)
 	case byFormer && !c.supersedes(a, m):
 		// an old update from the time before the name moved
-	case byFormer && !old.left && (old.key == nil || c.credentialOf(a.Vsn).signedBy(old.key)):
+	case byFormer && !old.left && old.keyAllows(c, a):
 		old.handleClaim(c, now, a, port)
 	case c.reclaimable(now, m):
 		c.moveName(now, m, a, port)
@@ -113,6 +113,11 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 	return cl
 }
 
+// keyAllows reports whether the former owner had no key, or has signed the record with it.
+func (f *oldAddressCheck) keyAllows(c *Core, a *wire.Alive) bool {
+	return f.key == nil || c.credentialOf(a.Vsn).signedBy(f.key)
+}
+
 // checkOwner probes m, whose name is claimed, unless a probe, this node's accusation or a leave message will decide anyway.
 // The first claim begins an unanswered probe anew if poor health has made it long.
 func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, first bool) {
@@ -123,7 +128,9 @@ func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, 
 		}
 	case r.leaveCheck != nil:
 	case r.probe != nil:
-		if p := r.probe; first && c.p.ProbeInterval > 0 && !p.streamAnswered && p.deadline.Sub(now) > c.probeTime(now, m) {
+		p := r.probe
+		mayBeginAnew := first && c.p.ProbeInterval > 0 && !p.streamAnswered
+		if mayBeginAnew && p.deadline.Sub(now) > c.probeTime(now, m) {
 			p.giveUp(c)
 			p.end(c, now, 0)
 			c.startProbe(now, m)
@@ -139,7 +146,10 @@ func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, 
 func cloneAlive(a *wire.Alive, port uint16) wire.Alive {
 	c := *a
 	c.Port = port
-	c.Node, c.Addr, c.Meta, c.Vsn = slices.Clone(a.Node), slices.Clone(a.Addr), slices.Clone(a.Meta), slices.Clone(a.Vsn)
+	c.Node = slices.Clone(a.Node)
+	c.Addr = slices.Clone(a.Addr)
+	c.Meta = slices.Clone(a.Meta)
+	c.Vsn = slices.Clone(a.Vsn)
 	return c
 }
 
@@ -176,7 +186,8 @@ func (cl *claim) reserve(c *Core, now time.Time, dead time.Duration) {
 // Reclaim is set, the claimant is told first that the member is dead.
 func (cl *claim) onTimer(c *Core, now time.Time) {
 	m := cl.member
-	if m.State() == swim.Dead && c.p.Reclaim <= 0 && !cl.told && c.table.StateAge(now, m) < c.p.GossipToDead {
+	recentlyDead := m.State() == swim.Dead && c.table.StateAge(now, m) < c.p.GossipToDead
+	if recentlyDead && c.p.Reclaim <= 0 && !cl.told {
 		cl.told = true
 		c.tellClaimant(m, swim.AddrPort(cl.alive.Addr, cl.alive.Port))
 		cl.reserve(c, now, 2*c.p.GossipInterval)
@@ -204,7 +215,8 @@ func (c *Core) ownerAnswered(now time.Time, m *member) {
 	}
 	cl.forget(c)
 	h := editHistory(m)
-	h.answered, h.claimant = now, swim.AddrPort(cl.alive.Addr, cl.alive.Port)
+	h.answered = now
+	h.claimant = swim.AddrPort(cl.alive.Addr, cl.alive.Port)
 	c.conflict(m, &cl.alive, cl.alive.Port)
 	c.sendTo(m, cl.alive.Append(c.fx.Buf))
 }
@@ -234,7 +246,9 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.replace(now, m, a, port)
 	f.timer.Value = f
 	h := editHistory(m)
-	h.oldAddressCheck, h.answered, h.claimant = f, time.Time{}, netip.AddrPort{}
+	h.oldAddressCheck = f
+	h.answered = time.Time{}
+	h.claimant = netip.AddrPort{}
 	c.timers.Set(now, &f.timer, now.Add(oldAddressPause))
 }
 

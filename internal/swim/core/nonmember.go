@@ -120,7 +120,11 @@ func (c *Core) heardFrom(now time.Time, from *swim.Endpoint, name []byte) {
 	if c.unheard == 0 {
 		return
 	}
-	if m := c.table.Find(name); m != nil && detailsOf(m).unheard && m.Addr() == from.Addr && c.takesOnTrust(now, m.Name()) {
+	m := c.table.Find(name)
+	if m == nil || !detailsOf(m).unheard {
+		return
+	}
+	if m.Addr() == from.Addr && c.takesOnTrust(now, m.Name()) {
 		c.setUnheard(m, false)
 	}
 }

@@ -83,7 +83,11 @@ func (t holdTimer) onTimer(c *Core, now time.Time) {
 
 // awaitsAnswer reports whether users will see m as soon as m answers a ping of this node.
 func (c *Core) awaitsAnswer(m *member) bool {
-	return detailsOf(m).hidden && !m.Gone() && c.damping.HeldUntil(m.Name()).IsZero() && !c.isLossy(m)
+	if !detailsOf(m).hidden || m.Gone() {
+		return false
+	}
+	heldDown := !c.damping.HeldUntil(m.Name()).IsZero()
+	return !heldDown && !c.isLossy(m)
 }
 
 // askNewcomer probes m if m is hidden until it answers. Otherwise m would wait for its
@@ -159,7 +163,8 @@ func (c *Core) Explain(now time.Time, name string) (swim.Explanation, bool) {
 			why.Since = e.At
 		}
 	}
-	why.HeldUntil, why.Penalty = c.damping.HeldUntil(name), c.damping.Penalty(now, name)
+	why.HeldUntil = c.damping.HeldUntil(name)
+	why.Penalty = c.damping.Penalty(now, name)
 	return why, true
 }
 

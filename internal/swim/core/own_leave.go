@@ -56,7 +56,8 @@ func (c *Core) sendLeave(now time.Time, wait swim.Ticket) {
 }
 
 func (f *ownLeave) tellLeave(c *Core, m *member) {
-	alive, dead := c.appendSelf(nil), c.appendLeave(nil)
+	alive := c.appendSelf(nil)
+	dead := c.appendLeave(nil)
 	c.sendPing(&m.Record().Node, c.awaitAck(f))
 	if len(alive)+len(dead)+2*wire.CompoundPartLen <= c.room() {
 		c.fx.Attach(append(c.fx.Buf, alive...))

@@ -84,7 +84,8 @@ func (c *Core) begin(p *ping, owner pingOwner) {
 	if p.seq != 0 {
 		c.awaited.forget(p.seq, owner)
 	}
-	p.seq, p.timer.Value = c.awaitAck(owner), owner
+	p.seq = c.awaitAck(owner)
+	p.timer.Value = owner
 }
 
 // end forgets the number, the timer and the stream of p, so that its owner hears of none of them again.
@@ -95,7 +96,8 @@ func (c *Core) end(p *ping, owner pingOwner) {
 }
 
 func (c *Core) handleAck(now time.Time, in *swim.Message) {
-	m, received := &in.Ack, in.Received
+	m := &in.Ack
+	received := in.Received
 	if h := c.awaited[m.SeqNo]; h != nil {
 		h.onAck(c, now, in)
 		return

@@ -104,13 +104,18 @@ func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) t
 	return timeout
 }
 
+// The further pings of a probe are at least 1/pingPauseDivisor of its direct wait apart.
+const pingPauseDivisor = 8
+
 // nextPing returns when the ping after this one is due, or p.late if there is none. In an unsettled
 // cluster up to three pings follow the second one, because a ping costs much less than an
 // accusation and its refutation, which all members pass on.
 func (p *probe) nextPing(c *Core, now time.Time) time.Time {
 	m := p.member
-	pause := max(p.late.Sub(p.sent)/8, c.roundTripOf(m).Timeout())
-	if !c.health.Unsettled(now) || m.State() != swim.Alive || !c.heard(now, m) || pause <= 0 || p.late.Sub(now) < 2*pause {
+	pause := max(p.late.Sub(p.sent)/pingPauseDivisor, c.roundTripOf(m).Timeout())
+	worthAPing := c.health.Unsettled(now) && m.State() == swim.Alive && c.heard(now, m)
+	hasTime := pause > 0 && p.late.Sub(now) >= 2*pause
+	if !worthAPing || !hasTime {
 		return p.late
 	}
 	return now.Add(pause)
@@ -122,7 +127,8 @@ func (p *probe) pingAgain(c *Core, now time.Time) {
 	if p.again != p.seq {
 		delete(c.awaited, p.again)
 	}
-	p.again, p.sentAgain = c.awaitAck(p), now
+	p.again = c.awaitAck(p)
+	p.sentAgain = now
 	p.pingTarget(c, now, p.again)
 }
 
@@ -167,7 +173,8 @@ func (p *probe) onTimer(c *Core, now time.Time) {
 // askHelpers asks other members to ping the target, and pings it over a stream.
 func (p *probe) askHelpers(c *Core, now time.Time) {
 	p.indirect = true
-	p.asked, p.deadline = now, p.deadline.Add(c.health.Grace(now.Sub(p.late)))
+	p.asked = now
+	p.deadline = p.deadline.Add(c.health.Grace(now.Sub(p.late)))
 	target := &p.member.Record().Node
 	if !c.heard(now, p.member) {
 		c.timers.Set(now, &p.timer, p.deadline)
@@ -275,7 +282,8 @@ func (p *probe) countNack(now time.Time, from swim.Endpoint) bool {
 
 // onAck ends a probe whose target has answered, directly or through a helper.
 func (p *probe) onAck(c *Core, now time.Time, in *swim.Message) {
-	m, received := &in.Ack, in.Received
+	m := &in.Ack
+	received := in.Received
 	if m.Unknown { // the member does not know this node, so the seeds where it was are tried
 		c.heal.Forgotten(now, p.member.Name())
 		c.setHealTimer(now)

@@ -33,8 +33,31 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 		return
 	}
 	listed := c.table.Find(m.SourceNode)
-	forgotten := listed == nil && len(m.Node) > 0 && len(m.SourceNode) > 0 // the sender knows this node by name, but not the reverse
-	var ack, got []byte
+	ack := c.encodeAck(now, listed, m, ackPayload)
+	d := c.fx.Emit(ack)
+	if c.unheard > 0 {
+		c.heardFrom(now, from, m.SourceNode)
+	}
+	member := replyToListed(listed, &d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
+	if member == nil {
+		return
+	}
+	d.Checksum = member.Record().ReadsChecksum()
+	c.gate.NoteHost(now, from, d.To.Addr)
+	c.pingedByMember(now)
+	if !m.Bare { // otherwise it is no probe, and would displace probes in the log
+		c.logPing(now, member, m.SeqNo)
+	}
+	c.signOfLife(now, member)
+	c.tellWithAck(now, member)
+}
+
+// encodeAck appends the ack for a ping to the buffer of the effects. listed is the member that the
+// ping names as its sender, or nil.
+func (c *Core) encodeAck(now time.Time, listed *member, m *wire.Ping, payload []byte) []byte {
+	// The sender knows this node by name, but not the reverse.
+	forgotten := listed == nil && len(m.Node) > 0 && len(m.SourceNode) > 0
+	var got []byte
 	if listed != nil && detailsOf(listed).hidden && !c.damping.HeldUntil(listed.Name()).IsZero() {
 		got = wire.Bytes(gotHidden)
 	}
@@ -42,34 +65,26 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackP
 	if m.Checksum != 0 && listed != nil && c.mayRepair() {
 		difference = c.reconcile.Probed(now, m.Checksum)
 	}
-	if ackPayload == nil && got == nil && difference == 0 && !c.leaving && !forgotten {
-		ack = wire.AppendBareAck(c.fx.Buf, m.SeqNo)
-	} else {
-		ack = wire.Ack{SeqNo: m.SeqNo, Payload: ackPayload, Left: c.leaving, Unknown: forgotten, Got: got, Difference: difference}.Append(c.fx.Buf)
+	hasData := payload != nil || got != nil || difference != 0
+	if !hasData && !c.leaving && !forgotten {
+		return wire.AppendBareAck(c.fx.Buf, m.SeqNo)
 	}
-	d := c.fx.Emit(ack)
-	if c.unheard > 0 {
-		c.heardFrom(now, from, m.SourceNode)
+	return wire.Ack{SeqNo: m.SeqNo, Payload: payload, Left: c.leaving, Unknown: forgotten, Got: got, Difference: difference}.Append(c.fx.Buf)
+}
+
+// tellWithAck sends what a member should learn together with the ack for its ping: accusations,
+// this node's leave message or refutation, and gossip.
+func (c *Core) tellWithAck(now time.Time, member *member) {
+	c.accuse(member)
+	c.tellVerdict(now, member)
+	if c.ownLeave != nil {
+		c.ownLeave.pingedBy(now, member, c.fx)
 	}
-	member := replyToListed(listed, &d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
-	if member != nil {
-		d.Checksum = member.Record().ReadsChecksum()
-		c.gate.NoteHost(now, from, d.To.Addr)
-		c.pingedByMember(now)
-		if !m.Bare { // otherwise it is no probe, and would displace probes in the log
-			c.logPing(now, member, m.SeqNo)
-		}
-		c.signOfLife(now, member)
-		c.accuse(member)
-		c.tellVerdict(now, member)
-		if c.ownLeave != nil {
-			c.ownLeave.pingedBy(now, member, c.fx)
-		}
-		if c.own.accusedAt.Equal(now) && !c.leaving && !c.tellLater(member.Endpoint()) { // the same packet brought an accusation
-			c.attachOrSend(member, c.appendSelf(c.fx.Buf))
-		} else if (c.gossip.Len() > 0 || c.p.UserGossip) && c.mayTell(now, member) {
-			c.fill()
-		}
+	justAccused := c.own.accusedAt.Equal(now) // the same packet brought an accusation
+	if justAccused && !c.leaving && !c.tellLater(member.Endpoint()) {
+		c.attachOrSend(member, c.appendSelf(c.fx.Buf))
+	} else if (c.gossip.Len() > 0 || c.p.UserGossip) && c.mayTell(now, member) {
+		c.fill()
 	}
 }
 

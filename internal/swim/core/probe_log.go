@@ -66,7 +66,8 @@ func (c *Core) logProbe(now time.Time, p *probe, result probelog.Result, rtt tim
 
 // logPing logs a ping from m, unless it follows the last one so closely that it is a repeat.
 func (c *Core) logPing(now time.Time, m *member, seq uint32) {
-	l, half := &c.log, c.p.ProbeInterval/2
+	l := &c.log
+	half := c.p.ProbeInterval / 2
 	if !l.On() {
 		return
 	}
@@ -86,7 +87,8 @@ func (c *Core) handleLogRequest(now time.Time, from *swim.Endpoint, ping *wire.P
 	m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
 	ack := wire.Ack{SeqNo: ping.SeqNo}
 	fromItsHost := !from.Addr.IsValid() || from.Addr.Addr() == to.Addr.Addr()
-	if m != nil && !m.Gone() && c.heard(now, m) && fromItsHost && c.log.mayCollect(now, m) {
+	isMember := m != nil && !m.Gone() && c.heard(now, m)
+	if isMember && fromItsHost && c.log.mayCollect(now, m) {
 		ack.Got = c.ReadLog(now, ping.Want, c.p.PacketRoom-ackOverhead)
 		if ack.Got != nil && probelog.Kind(ping.Want[0]) == probelog.NoStream {
 			c.trace(swim.TraceEvent{Kind: swim.TraceNoStream, Node: m.Name()})

@@ -106,7 +106,11 @@ const extraProbes = 2
 func (c *Core) mayProbeMore(now time.Time) bool {
 	n := c.table.Len()
 	partition := c.table.Count(swim.Suspect) > max(gossip.ManySuspects, n/3) && 2*c.table.Count(swim.Alive) >= n
-	return c.extraStarted < extraProbes && !partition && !c.health.Unsettled(now) && !c.health.ProbesInVain(now) && !c.health.Overloaded()
+	if c.extraStarted >= extraProbes || partition {
+		return false
+	}
+	losesPackets := c.health.Unsettled(now) || c.health.ProbesInVain(now)
+	return !losesPackets && !c.health.Overloaded()
 }
 
 // standIn takes over the probe of this node's target if that is suspect, because it may have stopped probing. If the
@@ -117,7 +121,8 @@ func (c *Core) standIn(now time.Time) {
 	if !c.p.Has(swim.MechStandIn) || !c.mayProbeMore(now) {
 		return
 	}
-	m, steps := c.coordinatedTarget(now, c.self), 0
+	m := c.coordinatedTarget(now, c.self)
+	steps := 0
 	for ; m != nil && m.State() == swim.Suspect && steps < standInSteps; steps++ {
 		m = c.coordinatedTarget(now, m)
 	}
@@ -145,7 +150,8 @@ func (c *Core) followUp(now time.Time) {
 
 // awaitsLastRound reports whether this round must start no probe, because of that of the last round.
 func (c *Core) awaitsLastRound(now time.Time) bool {
-	p, backOff := c.roundsProbe, c.health.BackOff()
+	p := c.roundsProbe
+	backOff := c.health.BackOff()
 	if p == nil || !c.p.Has(swim.MechAdaptiveTimeout) {
 		return false
 	}

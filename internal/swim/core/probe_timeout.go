@@ -25,7 +25,8 @@ func (c *Core) ackTimeout(m *member) time.Duration {
 
 // usualAckTimeout is ackTimeout without the time for an overload. It applies after a wire has broken, which no overload explains.
 func (c *Core) usualAckTimeout(m *member) time.Duration {
-	longest, rtt := c.p.ProbeTimeout, c.roundTripOf(m)
+	longest := c.p.ProbeTimeout
+	rtt := c.roundTripOf(m)
 	if !c.p.Has(swim.MechAdaptiveTimeout) || rtt.Mean == 0 {
 		return longest
 	}

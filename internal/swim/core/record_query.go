@@ -105,16 +105,27 @@ func (c *Core) TakeAnswer(seq uint32) bool {
 
 // onAck handles the ack. The shell has decoded Ack.Alive into in.Alive.
 func (q *recordQuery) onAck(c *Core, now time.Time, in *swim.Message) {
-	m, a, hearsay := q.member, &in.Alive, q.hearsay
+	m := q.member
+	a := &in.Alive
+	hearsay := q.hearsay
 	c.awaited.forget(q.seq, q)
-	doubted, have := q.doubted, c.credentialOf(foreignVersions(m))
-	q.pings, q.hearsay, q.doubted = 0, nil, false
+	doubted := q.doubted
+	have := c.credentialOf(foreignVersions(m))
+	q.pings = 0
+	q.hearsay = nil
+	q.doubted = false
+	if c.table.Named(m.Name()) != m || in.Ack.Left {
+		return
+	}
+	hasRecord := len(in.Ack.Alive) > 0
+	showsKnownKey := hasRecord && have.sameKey(c.credentialOf(a.Vsn))
 	switch {
-	case c.table.Named(m.Name()) != m || in.Ack.Left:
-	case !doubted && have.key != nil && (len(in.Ack.Alive) == 0 || !have.sameKey(c.credentialOf(a.Vsn))):
-		q.pings, q.hearsay, q.doubted = recordQueryPings, hearsay, true
+	case !doubted && have.key != nil && !showsKnownKey:
+		q.pings = recordQueryPings
+		q.hearsay = hearsay
+		q.doubted = true
 		q.onTimer(c, now)
-	case len(in.Ack.Alive) > 0:
+	case hasRecord:
 		if string(a.Node) == m.Name() && swim.AddrPort(a.Addr, a.Port) == m.Addr() && c.plausible(now, m, a) {
 			c.ownRecordShown(now, m, a)
 		}
@@ -129,7 +140,8 @@ func (q *recordQuery) onAck(c *Core, now time.Time, in *swim.Message) {
 
 // ownRecordShown handles the record with which m has answered a record query.
 func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
-	have, got := c.credentialOf(foreignVersions(m)), c.credentialOf(a.Vsn)
+	have := c.credentialOf(foreignVersions(m))
+	got := c.credentialOf(a.Vsn)
 	switch {
 	case !got.signed: // it proves nothing
 	case have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation(): // the signed record here is as new

@@ -14,7 +14,10 @@ import (
 func (c *Core) ChooseSealings() {
 	for i := range c.fx.Datagrams {
 		d := &c.fx.Datagrams[i]
-		if m := c.table.Named(d.To.Name); d.Sealing == swim.SealAny && m != nil && !m.Gone() && m.Record().Seal2() {
+		if d.Sealing != swim.SealAny {
+			continue
+		}
+		if m := c.table.Named(d.To.Name); m != nil && !m.Gone() && m.Record().Seal2() {
 			d.Sealing = swim.SealNew
 		}
 	}
@@ -45,7 +48,8 @@ const tellSealingPause = 100 * time.Millisecond
 // reached. A ping gets an ack, and changes nothing. An ack in version 2 counts if this node waits for
 // its number, which is random. m.Dead is set if the sender's leave message follows the ping.
 func (c *Core) HandleDoubtful(now time.Time, m *swim.Message) (sender swim.Endpoint) {
-	if m.Type == wire.TypeAck && m.Sealing == swim.SealNew && m.Ack.Alive == nil && c.awaited[m.Ack.SeqNo] != nil {
+	ackWithoutRecord := m.Type == wire.TypeAck && m.Ack.Alive == nil
+	if ackWithoutRecord && m.Sealing == swim.SealNew && c.awaited[m.Ack.SeqNo] != nil {
 		c.Handle(now, m)
 	}
 	ping := &m.Ping
@@ -64,7 +68,9 @@ func (c *Core) HandleDoubtful(now time.Time, m *swim.Message) (sender swim.Endpo
 		return sender // an ack would say that this node has used the leave message, and the sender would end before its proof
 	}
 	c.fx.Send(sender, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.Buf)).Sealing = m.Sealing
-	if m.Sealing == swim.SealOld && member != nil && c.self != nil && !c.leaving && now.Sub(c.own.toldSealing) >= tellSealingPause {
+	memberSealsOld := m.Sealing == swim.SealOld && member != nil
+	mayTellSelf := c.self != nil && !c.leaving && now.Sub(c.own.toldSealing) >= tellSealingPause
+	if memberSealsOld && mayTellSelf {
 		c.own.toldSealing = now
 		c.attachOrSend(member, c.appendSelf(c.fx.Buf)) // the member may have missed FlagSeal2
 	}
@@ -83,8 +89,11 @@ func (c *Core) IsTimeless(in *swim.Message) bool {
 	}
 	a := &in.Alive
 	m := c.table.Find(a.Node)
-	return m != nil && m != c.self && a.Incarnation > m.Incarnation() && swim.AddrPort(a.Addr, a.Port) == m.Addr() &&
-		c.credentialOf(a.Vsn).signedBy(c.KeyOf(m.Name()))
+	if m == nil || m == c.self {
+		return false
+	}
+	newerAtItsAddress := a.Incarnation > m.Incarnation() && swim.AddrPort(a.Addr, a.Port) == m.Addr()
+	return newerAtItsAddress && c.credentialOf(a.Vsn).signedBy(c.KeyOf(m.Name()))
 }
 
 // Challenge asks a node for a packet that is certainly new.

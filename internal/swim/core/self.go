@@ -169,7 +169,10 @@ func (c *Core) UpdateMeta(now time.Time, meta []byte) swim.Ticket {
 // forbids that, but with hashicorp/memberlist it works shortly after Join. A lone node does not look, so that an
 // assignment before Join is no data race.
 func (c *Core) AnnounceWrittenMeta(now time.Time) {
-	if c.self != nil && !c.leaving && !c.Alone() && !slices.Equal(c.own.meta, c.self.Record().Meta) {
+	if c.self == nil || c.leaving || c.Alone() {
+		return
+	}
+	if !slices.Equal(c.own.meta, c.self.Record().Meta) {
 		c.renew(0)
 		c.announce(now)
 	}
@@ -205,7 +208,8 @@ func (c *Core) DeliveryTime() time.Duration {
 // SpreadTime returns how long to wait while the members pass on an update whose sending took that long. Both together
 // take two ticks at most, as with hashicorp/memberlist. A member without flags may run that library, and needs all of this time.
 func (c *Core) SpreadTime(sending time.Duration) time.Duration {
-	longest, all := max(2*c.gossipTick()-sending, shortestDelivery), c.table.All()
+	longest := max(2*c.gossipTick()-sending, shortestDelivery)
+	all := c.table.All()
 	sample := all[:min(len(all), swim.ManyMembers)]
 	if slices.ContainsFunc(sample, func(m *member) bool { return m != c.self && !m.Gone() && !m.Record().ReadsShort() }) {
 		return longest

@@ -127,7 +127,8 @@ func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
 // got the update. So in half a ProbeInterval a member gets gossip with one answer, unless there
 // is a newer update.
 func (c *Core) mayTell(now time.Time, m *member) bool {
-	if m == nil || m == c.self || m.Gone() || !c.heard(now, m) {
+	isOtherMember := m != nil && m != c.self && !m.Gone()
+	if !isOtherMember || !c.heard(now, m) {
 		return false
 	}
 	return c.gossip.MayAnswer(m, now.Sub(c.table.Epoch()), max(c.p.ProbeInterval, c.p.GossipInterval)/2)

@@ -108,38 +108,27 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 // alive makes m alive, or updates it, as the message says. The caller has checked that
 // the message is valid and new.
 func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
-	old, flags := m.Record(), swim.FlagsOf(a.Vsn)
+	old := m.Record()
+	flags := swim.FlagsOf(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
 	resume := metaChanged && flags&swim.FlagWires != 0 && c.brokenWireCounts(now, m, a.Incarnation)
-	if detailsOf(m).wireBroke {
-		editDetails(m, func(r details) details { r.wireBroke = false; return r })
-	}
-	c.endCrashCheck(m)
-	c.accusationEnded(now, m, false)
-	c.endSuspicion(m)
-	if c.endLeaveCheck(m) {
-		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
-	}
+	c.endChecks(now, m)
 	returned := c.heal.SeeksAt(a.Node, swim.AddrPort(a.Addr, port)) // then it has answered before
-	c.table.SetIncarnation(m, a.Incarnation)
-	if m.State() != swim.Alive && historyOf(m).evidence != nil {
-		c.note(now, m, swim.Evidence{Kind: swim.EvidenceRefuted, From: m.Name(), N: int(a.Incarnation)})
-	}
-	c.trace(swim.TraceEvent{Kind: swim.TraceAlive})
-	c.loss.Refuted(now, m)
-	c.setLossTimer(now)
-	c.noteKey(m, a.Vsn)
-	keepForeignVersions(m, a.Vsn)
+	c.takeIncarnation(now, m, a)
 	if old.Wired() && (old.State != swim.Alive || !metaChanged) {
 		c.wires.noteRefutation(now, m)
 	}
-	if old.State == swim.Alive && !metaChanged && flags == old.Flags && port == old.Port && slices.Equal(a.Addr, old.Addr) &&
-		(len(a.Vsn) < 6 || slices.Equal(a.Vsn[:6], old.Vsn())) {
+	sameStatus := old.State == swim.Alive && !metaChanged && flags == old.Flags
+	if sameStatus && sameAddressAndVersions(old, a, port) {
 		c.queueAlive(now, m)
 		return // only the incarnation is new, which users do not see
 	}
+
+	// The new record, and what it means for users.
 	n := old.WithAddr(a.Addr)
-	n.State, n.Port, n.Flags = swim.Alive, port, flags
+	n.State = swim.Alive
+	n.Port = port
+	n.Flags = flags
 	if metaChanged {
 		n.Meta = slices.Clone(a.Meta)
 	}
@@ -155,6 +144,8 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	case metaChanged:
 		kind = swim.NoticeUpdate
 	}
+
+	// The other parts learn of the change while the table still has the old record.
 	if kind == swim.NoticeJoin {
 		c.heal.Joined(now, n.Name)
 		c.loss.Joins(now, m, n.AddrPort(), c.merge.running)
@@ -162,14 +153,74 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		c.hideIfUnproven(now, m)
 	}
 	if moved || m.Gone() { // another process, or another path to it
-		m.RTT = table.RoundTrip{}
-		editDetails(m, func(r details) details { r.nackTime = table.RoundTrip{}; return r })
-		c.setUnheard(m, c.p.Has(swim.MechHeard) && !returned && !c.justStarted(now) && !c.vouchedFor(now, n))
+		c.forgetPath(now, m, n, returned)
 	}
 	if !detailsOf(m).unheard { // otherwise the update may be forged: see healRound
 		c.heal.Found(n.Name)
 	}
+
 	c.table.Set(m, n, now)
+	c.queueChangedRecord(now, m, old, kind, metaChanged)
+	if moved && was != nil {
+		// Many programs ignore updates, because in hashicorp/memberlist an address changes only between a leave and a join.
+		c.note(now, m, swim.Evidence{Kind: swim.EvidenceMoved})
+		c.notifyLeave(now, m, asDead(was), was)
+		kind, was = swim.NoticeJoin, nil
+	}
+	c.notify(kind, m, was)
+	c.askNewcomer(now, m)
+	if resume && !moved {
+		c.resumeCrashCheck(now, m)
+	}
+}
+
+// endChecks ends whatever doubts that m is alive: a broken wire, a crash check, a suspicion and a
+// leave check.
+func (c *Core) endChecks(now time.Time, m *member) {
+	if detailsOf(m).wireBroke {
+		editDetails(m, func(r details) details { r.wireBroke = false; return r })
+	}
+	c.endCrashCheck(m)
+	c.accusationEnded(now, m, false)
+	c.endSuspicion(m)
+	if c.endLeaveCheck(m) {
+		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
+	}
+}
+
+// takeIncarnation stores the incarnation of an alive message with its key and foreign versions,
+// and notes the refutation. It leaves m's record as it is.
+func (c *Core) takeIncarnation(now time.Time, m *member, a *wire.Alive) {
+	c.table.SetIncarnation(m, a.Incarnation)
+	if m.State() != swim.Alive && historyOf(m).evidence != nil {
+		c.note(now, m, swim.Evidence{Kind: swim.EvidenceRefuted, From: m.Name(), N: int(a.Incarnation)})
+	}
+	c.trace(swim.TraceEvent{Kind: swim.TraceAlive})
+	c.loss.Refuted(now, m)
+	c.setLossTimer(now)
+	c.noteKey(m, a.Vsn)
+	keepForeignVersions(m, a.Vsn)
+}
+
+// sameAddressAndVersions reports whether a message leaves the address and the versions of a record
+// as they are.
+func sameAddressAndVersions(old *swim.Record, a *wire.Alive, port uint16) bool {
+	sameAddress := port == old.Port && slices.Equal(a.Addr, old.Addr)
+	hasVersions := len(a.Vsn) >= 6
+	return sameAddress && (!hasVersions || slices.Equal(a.Vsn[:6], old.Vsn()))
+}
+
+// forgetPath forgets the round trips to m, and decides anew whether m counts as heard. n is the
+// record that m is about to get. returned says that m has answered at that address before.
+func (c *Core) forgetPath(now time.Time, m *member, n *swim.Record, returned bool) {
+	m.RTT = table.RoundTrip{}
+	editDetails(m, func(r details) details { r.nackTime = table.RoundTrip{}; return r })
+	needsProof := c.p.Has(swim.MechHeard) && !returned && !c.justStarted(now)
+	c.setUnheard(m, needsProof && !c.vouchedFor(now, n))
+}
+
+// queueChangedRecord queues the record that has replaced old, in the class that suits the change.
+func (c *Core) queueChangedRecord(now time.Time, m *member, old *swim.Record, kind swim.NoticeKind, metaChanged bool) {
 	switch {
 	case old == &c.unknown:
 		c.queueUnknown(now, m)
@@ -182,16 +233,5 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		c.queueMetaChange(now, m)
 	default:
 		c.queueAlive(now, m)
-	}
-	if moved && was != nil {
-		// Many programs ignore updates, because in hashicorp/memberlist an address changes only between a leave and a join.
-		c.note(now, m, swim.Evidence{Kind: swim.EvidenceMoved})
-		c.notifyLeave(now, m, asDead(was), was)
-		kind, was = swim.NoticeJoin, nil
-	}
-	c.notify(kind, m, was)
-	c.askNewcomer(now, m)
-	if resume && !moved {
-		c.resumeCrashCheck(now, m)
 	}
 }

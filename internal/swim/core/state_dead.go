@@ -76,7 +76,8 @@ func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort
 	case isLeave && c.p.Identity.Require:
 		c.deadByMerge(now, m, d.Incarnation) // m may have crashed, and a liar says that it has left
 	case c.accusable(now, m, d.Incarnation):
-		incarnation, from := c.accusedIncarnation(m, d.Incarnation), string(d.From)
+		incarnation := c.accusedIncarnation(m, d.Incarnation)
+		from := string(d.From)
 		if d.Ended && m != c.self && from != m.Name() { // the verdict of a witness stands for its accusation too
 			c.suspect(now, m, accusation{incarnation: incarnation, from: from, witness: true})
 		}

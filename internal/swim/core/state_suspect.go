@@ -98,7 +98,8 @@ func (c *Core) suspect(now time.Time, m *member, a accusation) {
 // not name the accuser. So it confirms nothing, and this node does not gossip it, because
 // that would turn one accuser into many. Instead this node tells m, so that m can refute.
 func (c *Core) suspectByMerge(now time.Time, m *member, incarnation uint32) {
-	if incarnation < m.Incarnation() || incarnation == math.MaxUint32 || m.Gone() || !c.accusable(now, m, incarnation) {
+	outdated := incarnation < m.Incarnation() || m.Gone()
+	if outdated || incarnation == math.MaxUint32 || !c.accusable(now, m, incarnation) {
 		return
 	}
 	incarnation = c.accusedIncarnation(m, incarnation)
@@ -133,7 +134,8 @@ func (c *Core) beginSuspicion(now time.Time, m *member, accuser string, followUp
 	if since := c.health.DeafSince(); accuser == c.p.Name && !since.IsZero() {
 		sp.start = since // while this node was deaf it accused nobody, but m was silent too
 	}
-	if c.p.PauseTolerance > 0 && c.p.ProbeInterval > 0 && sp.k > 0 && accuser != c.p.Name {
+	needsConfirmations := c.p.PauseTolerance > 0 && sp.k > 0
+	if needsConfirmations && c.p.ProbeInterval > 0 && accuser != c.p.Name {
 		// Confirmations end such a suspicion, and not the passing of time. So about 2(k+1) members probe m at once.
 		if detailsOf(m).probe == nil && c.rng.IntN(max(1, c.table.Live())) < 2*(sp.k+1) {
 			c.startProbe(now, m)

@@ -151,7 +151,8 @@ func (s *suspicion) timeout() time.Duration {
 	if s.capped > 0 && len(s.confirmers) == s.k+s.extra {
 		return s.capped
 	}
-	lo, hi := s.min.Seconds(), s.max.Seconds()
+	lo := s.min.Seconds()
+	hi := s.max.Seconds()
 	share := math.Log(float64(len(s.confirmers))+1) / math.Log(float64(s.k)+1)
 	timeout := time.Duration(math.Floor(1000*(hi-share*(hi-lo)))) * time.Millisecond
 	return max(timeout, s.min)
@@ -192,48 +193,72 @@ func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 		return
 	}
 	if sp.finalProbe == nil {
-		if sp.capped > 0 && c.strained() {
-			sp.capped = 0
-		}
-		if now.Before(c.finalProbeDue(m)) {
-			if !sp.askVerdictAt.IsZero() && !now.Before(sp.askVerdictAt) {
-				c.askForVerdict(now, m)
-			}
-			if sp.mayRemind(&c.p) && !now.Before(sp.remindAt) {
-				c.remind(now, m)
-			}
-			c.awaitEnd(now, m)
-			return
-		}
-		if c.spareIfAnswered(now, m) || c.startFinalProbe(now, m) {
-			return
-		}
-		if detailsOf(m).unheard && c.mayAskUnheard(now, m) {
-			c.pingAccused(m, c.pings.newSeq()) // only a refutation counts, not the ack
-			sp.notBefore = now.Add(c.p.ProbeTimeout)
-			c.awaitEnd(now, m)
+		if waits := sp.askSuspect(c, now, m); waits {
 			return
 		}
 	}
-	most := sp.max
-	if _, shortest, longest := c.p.SuspicionTimes(c.table.Len()); most > shortest {
-		most = max(most, longest) // in a mass start, the table has grown since the accusation
-	}
-	if left := sp.start.Add(most).Sub(now); left > 0 && c.health.Starved() && !sp.refused {
-		// The refutation may wait in a queue. Those who confirmed may be starved too, so only the longest timeout binds.
-		if sp.finalProbe != nil && sp.declaredDead { // the verdict comes only once, so its final probe must go on
-			c.timers.Set(now, &sp.timer, now.Add(min(left, c.p.ProbeInterval)))
-			sp.finalProbe.pingOverStream(c, now, now.Add(min(left, sp.min)), sp.finalProbe) // a refusal ends the wait
-			return
-		}
-		if sp.finalProbe != nil {
-			sp.finalProbe.end(c)
-		}
-		sp.notBefore = now.Add(min(left, sp.min))
-		c.awaitEnd(now, m)
+	if left := sp.latestEnd(c).Sub(now); left > 0 && c.health.Starved() && !sp.refused {
+		sp.waitWhileStarved(c, now, m, left)
 		return
 	}
 	c.bury(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
+}
+
+// askSuspect takes the step that is due while no final probe of m runs: a reminder, the start of
+// that probe, or the last ping of an unheard member. It reports whether the verdict must wait.
+func (s *suspicion) askSuspect(c *Core, now time.Time, m *member) (waits bool) {
+	if s.capped > 0 && c.strained() {
+		s.capped = 0
+	}
+	if now.Before(c.finalProbeDue(m)) {
+		if !s.askVerdictAt.IsZero() && !now.Before(s.askVerdictAt) {
+			c.askForVerdict(now, m)
+		}
+		if s.mayRemind(&c.p) && !now.Before(s.remindAt) {
+			c.remind(now, m)
+		}
+		c.awaitEnd(now, m)
+		return true
+	}
+	if c.spareIfAnswered(now, m) || c.startFinalProbe(now, m) {
+		return true
+	}
+	if detailsOf(m).unheard && c.mayAskUnheard(now, m) {
+		c.pingAccused(m, c.pings.newSeq()) // only a refutation counts, not the ack
+		s.notBefore = now.Add(c.p.ProbeTimeout)
+		c.awaitEnd(now, m)
+		return true
+	}
+	return false
+}
+
+// latestEnd returns when the longest timeout ends.
+func (s *suspicion) latestEnd(c *Core) time.Time {
+	most := s.max
+	if _, shortest, longest := c.p.SuspicionTimes(c.table.Len()); most > shortest {
+		most = max(most, longest) // in a mass start, the table has grown since the accusation
+	}
+	return s.start.Add(most)
+}
+
+// waitWhileStarved puts the verdict on m off, by left at most, because the refutation may wait in a
+// queue. The members that confirmed may be starved too, so only the longest timeout binds.
+func (s *suspicion) waitWhileStarved(c *Core, now time.Time, m *member, left time.Duration) {
+	if s.finalProbe != nil && s.declaredDead { // the verdict comes only once, so its final probe must go on
+		c.timers.Set(now, &s.timer, now.Add(min(left, c.p.ProbeInterval)))
+		s.finalProbe.pingOverStream(c, now, now.Add(min(left, s.min)), s.finalProbe) // a refusal ends the wait
+		return
+	}
+	if s.finalProbe != nil {
+		s.finalProbe.end(c)
+	}
+	s.notBefore = now.Add(min(left, s.min))
+	c.awaitEnd(now, m)
+}
+
+// inSecondQuarter reports whether the second quarter of the shortest timeout is running.
+func (s *suspicion) inSecondQuarter(now time.Time) bool {
+	return now.Sub(s.start) >= s.min/4 && now.Sub(s.start) < s.min/2
 }
 
 // passOn tells the next alive member in the order of ranks the recent accusations and verdicts, while a tenth of the
@@ -247,10 +272,12 @@ func (c *Core) passOn(now time.Time) {
 	t := &c.table
 	many := t.Count(swim.Suspect)+t.Count(swim.Dead) >= max(gossip.ManySuspects, t.Len()/10)
 	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.LatelyDeaf()
-	if !many || unsure || !c.p.Has(swim.MechPassOn) || !c.followsPattern() || c.p.GossipInterval <= 0 {
+	enabled := c.p.Has(swim.MechPassOn) && c.followsPattern() && c.p.GossipInterval > 0
+	if !many || unsure || !enabled {
 		return
 	}
-	next, first := t.After(c.self, 1), len(c.fx.Datagrams)
+	next := t.After(c.self, 1)
+	first := len(c.fx.Datagrams)
 	for next != c.self && !c.isPartner(now, next) {
 		next = t.After(next, 1)
 	}
@@ -259,7 +286,7 @@ func (c *Core) passOn(now time.Time) {
 		switch sp := detailsOf(m).suspicion; {
 		case next == c.self || len(c.fx.Datagrams)-first >= c.p.GossipNodes:
 			return
-		case sp != nil && sp.accuser != "" && now.Sub(sp.start) >= sp.min/4 && now.Sub(sp.start) < sp.min/2:
+		case sp != nil && sp.accuser != "" && sp.inSecondQuarter(now):
 			buf = appendSuspect(c.fx.Buf, m, sp.accuser)
 		case m.State() == swim.Dead && t.StateAge(now, m) < c.p.ProbeInterval:
 			buf = appendDead(c.fx.Buf, m, c.p.Name)

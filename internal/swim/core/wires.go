@@ -37,6 +37,10 @@ const (
 
 	// maxCallOuts is how often broken wires can make this node call out in one ProbeInterval.
 	maxCallOuts = 2
+
+	// The end of a wire starts no crash check within 1/justRefutedDivisor of the shortest ack
+	// timeout after a refutation: see WireEnded.
+	justRefutedDivisor = 10
 )
 
 // wireEnd is this node's end of a wire.
@@ -85,7 +89,8 @@ const (
 // neighbours appends the n members with wires that are next to this node in one direction, or
 // as many as there are.
 func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*member {
-	self, size := c.table.Position(c.self), c.table.Len()
+	self := c.table.Position(c.self)
+	size := c.table.Len()
 	for i := 1; i < size && n > 0; i++ {
 		if m := c.table.At(self + size + direction*i); m.Record().Wired() && !m.Gone() && c.heard(now, m) {
 			dst = append(dst, c.table.Own(m))
@@ -188,7 +193,8 @@ func (c *Core) WireOpened(now time.Time, id swim.DialID, path swim.WirePath) (ke
 func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim.DialID, swim.WirePath) {
 	m := c.table.Find(req.SourceNode)
 	w := &wireEnd{member: m, at: swim.AddrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
-	if !c.keepsWires() || string(req.Node) != c.p.Name || m == nil || m == c.self || !w.current() {
+	fromOtherMember := m != nil && m != c.self && w.current()
+	if !c.keepsWires() || string(req.Node) != c.p.Name || !fromOtherMember {
 		return 0, swim.PathUnchecked
 	}
 	w.path = swim.PathOf(from, req)
@@ -234,7 +240,9 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 		w.pause = 0
 	}
 	w.pause = min(max(1, 2*w.pause), maxWirePause)
-	w.id, w.since, w.pauseLeft = 0, time.Time{}, w.pause
+	w.id = 0
+	w.since = time.Time{}
+	w.pauseLeft = w.pause
 	c.wires.close(c.fx, func(other *wireEnd) bool { return other == w && w.accepted })
 	if how == swim.WireLapsed || !established || !w.current() {
 		return
@@ -246,8 +254,9 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 	// After a pause, this node may read a new process's refutation just before it sees the old
 	// process's wire end. That end must start no crash check.
 	// So a crash within milliseconds after a refutation may be detected only after the suspicion timeout.
-	justRefuted := now.Sub(w.refuted) < c.p.ShortestAckTimeout()/10
-	if how == swim.WireClosed && w.path != swim.PathUnchecked && !w.unproven() && !justRefuted {
+	justRefuted := now.Sub(w.refuted) < c.p.ShortestAckTimeout()/justRefutedDivisor
+	provenPath := w.path != swim.PathUnchecked && !w.unproven()
+	if how == swim.WireClosed && provenPath && !justRefuted {
 		c.startCrashCheck(now, w.member, true)
 	}
 }
@@ -291,14 +300,20 @@ func (c *Core) countBrokenWire(now time.Time, m *member) {
 func (c *Core) callOutToNeighbours(now time.Time) {
 	w := &c.wires
 	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
-		a, sp := c.crashChecks.about(b.member), detailsOf(b.member).suspicion
-		crashed := a != nil && a.refusals > 0 && sp != nil && len(sp.witnesses) > 1
+		a := c.crashChecks.about(b.member)
+		sp := detailsOf(b.member).suspicion
+		refuses := a != nil && a.refusals > 0
+		confirmed := sp != nil && len(sp.witnesses) > 1
+		crashed := refuses && confirmed
 		return crashed || b.member.Gone() || now.Sub(b.at) > c.p.AlarmTime()+c.p.ProbeTimeout
 	})
 	if roomAbove(now, c.incarnation) < ownRoom+swim.CallOutStep-1 {
 		return // wires can break faster than the limit of incarnations rises
 	}
-	if len(w.broken) < max(1, c.witnessesNeeded()) || w.callOuts == maxCallOuts || c.leaving || !c.renew(c.incarnation+swim.CallOutStep-1) {
+	if len(w.broken) < max(1, c.witnessesNeeded()) || w.callOuts == maxCallOuts || c.leaving {
+		return
+	}
+	if renewed := c.renew(c.incarnation + swim.CallOutStep - 1); !renewed {
 		return
 	}
 	w.callOuts++

@@ -78,7 +78,8 @@ func (c *Core) preferZone(targets []*member, anywhere int, eligible func(*member
 		for range nearTries {
 			m := c.table.NearAt(c.rng.IntN(c.table.Near()))
 			at := slices.Index(targets, m)
-			inPlace, unused := at == i, at < 0
+			inPlace := at == i
+			unused := at < 0
 			if inPlace || (unused && eligible(m)) {
 				targets[i] = c.table.Own(m)
 				break
