@@ -93,7 +93,7 @@ func (c *Core) probeTime(now time.Time, m *member) time.Duration {
 // answer, it returns the whole timeout, and there is no second ping. The same holds if m is an unheard
 // suspect, if this node receives no packets, or if its transport is slow.
 func (c *Core) pingAgainAfter(now time.Time, m *member, timeout time.Duration) time.Duration {
-	noPackets := c.health.Deaf() || c.health.StreamsOnly() || c.health.ProbesInVain(now)
+	noPackets := c.health.Deaf() || c.health.LastMessageWasStreamAck() || c.health.ProbesInVain(now)
 	unheardSuspect := m.State() == swim.Suspect && detailsOf(m).unheard
 	if unheardSuspect || noPackets || c.pacer.Slow(now) {
 		return timeout

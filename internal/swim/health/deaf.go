@@ -41,8 +41,8 @@ func (h *Health) Deaf() bool { return !h.deafSince.IsZero() }
 // LatelyDeaf reports whether this node is deaf, or its score is as high as two probes of a deaf node make it.
 func (h *Health) LatelyDeaf() bool { return h.Deaf() || h.score >= max(1, 2*h.p.IndirectChecks) }
 
-// StreamsOnly reports whether the last message was an ack over a stream.
-func (h *Health) StreamsOnly() bool {
+// LastMessageWasStreamAck reports whether the last message was an ack over a stream.
+func (h *Health) LastMessageWasStreamAck() bool {
 	return !h.lastStream.IsZero() && h.lastStream.Equal(h.lastReceived)
 }
 

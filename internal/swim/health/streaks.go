@@ -18,8 +18,8 @@ func (h *Health) CountAck(unknown bool) {
 // CountStreamAck counts a probe that was answered only over a stream.
 func (h *Health) CountStreamAck() { h.streaks.overStream = min(3*streak, h.streaks.overStream+1) }
 
-// OnlyStreamsAnswer reports whether most of the last answers have come over streams.
-func (h *Health) OnlyStreamsAnswer() bool { return h.streaks.overStream >= streak }
+// MostAnswersUseStreams reports whether most of the last answers have come over streams.
+func (h *Health) MostAnswersUseStreams() bool { return h.streaks.overStream >= streak }
 
 // Unlisted reports whether the last acks have all come from members that do not list this node.
 func (h *Health) Unlisted() bool { return h.streaks.unknown == streak }
