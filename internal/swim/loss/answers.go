@@ -15,15 +15,20 @@ func (d *Detector) sent(seq uint32) (*check, *ping) {
 // Acked handles an ack that may belong to a check. A late ack shows that the member is slow or has paused, and so the
 // pings behind it may still be answered too.
 func (d *Detector) Acked(now time.Time, seq uint32) {
-	if c, p := d.sent(seq); p != nil && !p.acked {
-		p.acked = true
-		if 2*now.Sub(p.sent) > d.streamWait(c) {
-			c.streamsFailed = 0 // they had too little time
-			c.dialTooShort = c.dialing
-		}
-		c.acks++
-		c.slowestAck = max(c.slowestAck, now.Sub(p.sent))
-		c.void = c.void || now.Sub(p.sent) > c.wait
+	c, p := d.sent(seq)
+	if p == nil || p.acked {
+		return
+	}
+	p.acked = true
+	roundTrip := now.Sub(p.sent)
+	if 2*roundTrip > d.streamWait(c) {
+		c.streamsFailed = 0 // they had too little time
+		c.dialTooShort = c.dialing
+	}
+	c.acks++
+	c.slowestAck = max(c.slowestAck, roundTrip)
+	if roundTrip > c.wait {
+		c.void = true
 	}
 }
 
@@ -43,7 +48,7 @@ func (d *Detector) Dialed(now time.Time, seq uint32, ok bool) {
 	tooShort := c.dialTooShort
 	c.dialing, c.dialTooShort = false, false
 	switch {
-	case !ok && tooShort:
+	case !ok && tooShort: // the failure says nothing about the member
 	case !ok:
 		c.streamsFailed++
 	case c.kind == streamRecovery:

@@ -51,8 +51,13 @@ const (
 	notLossy // or the check cannot tell
 )
 
-// maxPings bounds a measurement or a confirmation.
-const maxPings = 256
+const (
+	// maxPings bounds a measurement or a confirmation.
+	maxPings = 256
+
+	// workingStreams is how many more pings over streams must succeed than fail: see streamsWork.
+	workingStreams = 5
+)
 
 func (c *check) recovers() bool { return c.kind == recovery || c.kind == streamRecovery }
 
@@ -63,6 +68,9 @@ func (c *check) ping(seq uint32) *ping {
 	}
 	return nil
 }
+
+// nextSeq returns the sequence number of the next ping.
+func (c *check) nextSeq() uint32 { return c.first + uint32(len(c.pings)) }
 
 // sentBy returns the pings that were sent by that time.
 func (c *check) sentBy(t time.Time) []ping {
@@ -82,8 +90,11 @@ func (c *check) overdue(now time.Time) []ping { return c.sentBy(now.Add(-c.wait 
 // path, so that it does not take a member with some broken links for one that loses packets at random.
 func (c *check) goodPath(now time.Time) string {
 	overdue := c.overdue(now)
+	hasLostPing := func(via string) bool {
+		return slices.ContainsFunc(overdue, func(p ping) bool { return p.via == via && !p.acked })
+	}
 	for _, p := range c.pings {
-		if p.acked && p.via != "" && !slices.ContainsFunc(overdue, func(q ping) bool { return q.via == p.via && !q.acked }) {
+		if p.acked && p.via != "" && !hasLostPing(p.via) {
 			return p.via
 		}
 	}
@@ -119,7 +130,7 @@ func (c *check) provesWell(weight, wellScore, wellRun int) bool {
 }
 
 // streamsWork reports whether the member loses only UDP packets. Requests to it succeed then.
-func (c *check) streamsWork() bool { return c.streamsAnswered >= 5+c.streamsFailed }
+func (c *check) streamsWork() bool { return c.streamsAnswered >= workingStreams+c.streamsFailed }
 
 // percent returns the share of the settled pings that are known to be lost.
 func (c *check) percent(now time.Time) int {

@@ -74,6 +74,9 @@ const (
 
 	// ownReportLasts is for how many intervals a report about this node counts.
 	ownReportLasts = 30
+
+	// A check waits at least ackRoundTrips average round trips for each ack.
+	ackRoundTrips = 5
 )
 
 // New returns a Detector that hides no member. isPartner says which members may be asked for indirect pings.
@@ -130,7 +133,8 @@ func (d *Detector) hidden() (found []*subject) {
 // hasRoomFor reports whether the limit allows to hide that member. The first names have precedence, so that all nodes
 // hide the same members if too many were reported at once.
 func (d *Detector) hasRoomFor(name string) bool {
-	return len(slices.DeleteFunc(d.hidden(), func(s *subject) bool { return s.report.Node >= name })) < d.limit(d.table.Peek(name))
+	ahead := slices.DeleteFunc(d.hidden(), func(s *subject) bool { return s.report.Node >= name })
+	return len(ahead) < d.limit(d.table.Peek(name))
 }
 
 // reachesOthers reports whether the probes of all members but that one show a good network.
@@ -183,9 +187,9 @@ func (d *Detector) Refuted(now time.Time, m *table.Member) {
 	s := d.find(m.Name())
 	if s != nil {
 		d.changed = now
-	}
-	if s != nil && s.check != nil && len(s.check.pings) > 0 {
-		s.check.pings[len(s.check.pings)-1].refuted = true
+		if c := s.check; c != nil && len(c.pings) > 0 {
+			c.pings[len(c.pings)-1].refuted = true
+		}
 	}
 	for i := len(d.probes) - 1; i >= 0; i-- {
 		if p := &d.probes[i]; p.name == m.Name() && now.Sub(p.failed) < lastProbers*d.interval() {
@@ -197,31 +201,46 @@ func (d *Detector) Refuted(now time.Time, m *table.Member) {
 
 // measure begins a measurement, unless one is in progress or could not succeed.
 func (d *Detector) measure(now, since time.Time, m *table.Member) {
-	busy := slices.ContainsFunc(d.subjects, func(s *subject) bool { return s.check != nil && s.check.kind == measurement })
-	if busy || now.Before(d.restUntil) || d.find(m.Name()) != nil || len(d.hidden()) >= d.limit(m) {
+	if d.isMeasuring() || now.Before(d.restUntil) {
 		return
 	}
-	if d.table.Live() > 2 && d.p.IndirectChecks > 0 && d.reachesOthers(m.Name()) {
+	isSubject := d.find(m.Name()) != nil
+	if isSubject || len(d.hidden()) >= d.limit(m) {
+		return
+	}
+	canPingIndirectly := d.table.Live() > 2 && d.p.IndirectChecks > 0
+	if canPingIndirectly && d.reachesOthers(m.Name()) {
 		s := &subject{report: wire.LossReport{Node: m.Name()}, addr: m.Addr(), due: now}
 		s.check = d.newCheck(measurement, since, m)
 		d.subjects = append(d.subjects, s)
 	}
 }
 
+func (d *Detector) isMeasuring() bool {
+	return slices.ContainsFunc(d.subjects, func(s *subject) bool {
+		return s.check != nil && s.check.kind == measurement
+	})
+}
+
 func (d *Detector) newCheck(k kind, since time.Time, m *table.Member) *check {
-	wait := max(d.shortestWait(), 5*m.RTT.Average())
+	wait := max(d.shortestWait(), ackRoundTrips*m.RTT.Average())
 	return &check{kind: k, first: d.rng.Uint32(), since: since, wait: wait}
 }
 
 // shortestWait allows for hashicorp/memberlist, which sends its nack after a whole ProbeTimeout.
-func (d *Detector) shortestWait() time.Duration { return max(d.p.ProbeTimeout, d.interval()/2) * 5 / 4 }
+func (d *Detector) shortestWait() time.Duration {
+	return withMargin(max(d.p.ProbeTimeout, d.interval()/2))
+}
+
+// withMargin returns how long to wait for an answer that is expected within that time.
+func withMargin(expected time.Duration) time.Duration { return expected * 5 / 4 }
 
 // streamWait returns how long a TCP ping of c may take. It needs two round trips, and the acks of c tell best how long those are.
 func (d *Detector) streamWait(c *check) time.Duration {
 	if c.acks == 0 {
 		return c.wait
 	}
-	return max(d.shortestWait(), c.slowestAck*5/2)
+	return max(d.shortestWait(), withMargin(2*c.slowestAck))
 }
 
 // Reported handles a report about m. It returns false if too many reports wait.
@@ -230,25 +249,31 @@ func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) b
 	switch {
 	case r.Node == d.p.Name:
 		d.own, d.ownAt = r, now
-	case r.Percent == 0:
+	case r.Percent == 0: // the report of a recovery
 		if s != nil && s.hidden {
 			s.recovered, s.due = true, now
 		}
 	case s != nil && s.report.Percent > 0:
 		s.reportedAgain = true
-	case !d.reachesOthers(r.Node), !d.hasRoomFor(r.Node):
+	case !d.reachesOthers(r.Node), !d.hasRoomFor(r.Node): // this node could not hide m
 	case s != nil: // a confirmation is quicker than the rest of the measurement
-		s.report, s.check = r, d.newCheck(confirmation, now, m)
+		s.report = r
+		s.check = d.newCheck(confirmation, now, m)
 	case len(d.subjects)-len(d.hidden()) >= maxReports:
 		return false
 	default:
-		turn := now.Add(d.confirmationWait())
-		begins := swim.MaxTime(now, turn.Add(-earlyTime*d.interval()))
-		c := d.newCheck(confirmation, begins, m)
-		c.turn = turn
-		d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: begins, check: c})
+		d.planConfirmation(now, m, r)
 	}
 	return true
+}
+
+// planConfirmation adds a confirmation of r, which begins shortly before this node's turn.
+func (d *Detector) planConfirmation(now time.Time, m *table.Member, r wire.LossReport) {
+	turn := now.Add(d.confirmationWait())
+	begins := swim.MaxTime(now, turn.Add(-earlyTime*d.interval()))
+	c := d.newCheck(confirmation, begins, m)
+	c.turn = turn
+	d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: begins, check: c})
 }
 
 // Own returns a recent report about this node, if its own probes bear it out. Otherwise the report is zero.
@@ -281,7 +306,8 @@ func (d *Detector) Joins(now time.Time, m *table.Member, at netip.AddrPort, byPu
 	if s := d.find(m.Name()); s != nil && s.addr != at {
 		d.Forget(m.Name()) // the loss at another address says nothing about it
 	}
-	if byPushPull || m.Name() != d.dead || now.Sub(d.deadAt) > quickReturn*d.interval() || m.Addr() != at {
+	justTimedOut := m.Name() == d.dead && now.Sub(d.deadAt) <= quickReturn*d.interval()
+	if byPushPull || !justTimedOut || m.Addr() != at {
 		return
 	}
 	if d.follows(m) {

@@ -34,6 +34,19 @@ const (
 	earlyTime  = 2
 )
 
+const (
+	// A check sends pingsPerInterval pings in an interval at most.
+	pingsPerInterval = 32
+
+	// A measurement sends pingsPerRoundTrip pings in the time of its slowest ack at most, because
+	// several TCP pings to a slow member must fit into maxPings.
+	pingsPerRoundTrip = 16
+
+	// A confirmation slows down when its unanswered pings exceed what confirms the report by over
+	// sparePings. The spare pings allow for acks that may still come.
+	sparePings = 3
+)
+
 // confirmationWait returns how long a report waits for this node's turn.
 func (d *Detector) confirmationWait() time.Duration {
 	members := d.table.Live()
@@ -46,7 +59,8 @@ func (c *check) waits(now time.Time) bool {
 	if c.kind == measurement {
 		return c.acks == 0 && len(c.pings) >= silentPings
 	}
-	return len(c.pings)-2*c.acks > confirmingLosses+3 && c.goodPath(now) == "" // some acks may still come
+	unanswered := len(c.pings) - c.acks
+	return unanswered-c.acks > confirmingLosses+sparePings && c.goodPath(now) == ""
 }
 
 func (c *check) nextIsIndirect(now time.Time) bool {
@@ -54,20 +68,26 @@ func (c *check) nextIsIndirect(now time.Time) bool {
 	if n == directPings || c.waits(now) || c.goodPath(now) != "" {
 		return true
 	}
-	return c.kind == measurement && n >= directPings && n%directShare != 0 && (c.acks > 0 || n < trustPings)
+	if c.kind != measurement || n < directPings {
+		return false
+	}
+	directIsDue := n%directShare == 0
+	staysSilent := c.acks == 0 && n >= trustPings
+	return !directIsDue && !staysSilent
 }
 
 // pingPause returns the time until the next ping of a measurement or a confirmation.
 func (d *Detector) pingPause(now time.Time, c *check) time.Duration {
+	shortest := d.interval() / pingsPerInterval
 	switch {
 	case now.Before(c.turn):
-		return max(d.interval()/32, c.turn.Sub(c.since)/earlyPings+1)
+		return max(shortest, c.turn.Sub(c.since)/earlyPings+1)
 	case c.waits(now):
 		return d.interval() / 2
 	case c.kind == confirmation:
-		return d.interval() / 32
+		return shortest
 	}
-	return max(d.interval()/32, c.slowestAck/16) // several TCP pings to a slow member must fit into maxPings
+	return max(shortest, c.slowestAck/pingsPerRoundTrip)
 }
 
 // brokenLinkRest is about the number of packets that it takes to find that only this node's link to a member is broken.

@@ -30,6 +30,11 @@ const (
 	// One attempt in streamAttempts uses streams, and another one indirect pings, because this node's own link
 	// to the member may be broken.
 	streamAttempts = 4
+
+	// After borderAcks acks, an attempt that has lost over a quarter of its pings is near the
+	// border. It then sends borderPings pings in a unit.
+	borderAcks  = 3
+	borderPings = 16
 )
 
 // recoveryUnit is the interval of a recovery. A long ProbeInterval must not keep a repaired member out for minutes.
@@ -39,10 +44,11 @@ func (d *Detector) recoveryUnit() time.Duration { return min(d.interval(), time.
 func (d *Detector) newRecovery(now time.Time, attempt int, m *table.Member) *check {
 	c := d.newCheck(recovery, now, m)
 	roundTrip := min(m.RTT.Timeout(), d.interval())
-	c.wait = max(d.recoveryUnit(), roundTrip) * 5 / 4
+	c.wait = withMargin(max(d.recoveryUnit(), roundTrip))
 	if attempt%streamAttempts == 0 && d.p.PingsOverStream(&m.Record().Node) {
 		c.kind = streamRecovery
-		c.wait = max(d.recoveryUnit()/2, 2*roundTrip) * 5 / 4 // too short for a second try of the dial
+		// The wait is too short for a second try of the dial.
+		c.wait = withMargin(max(d.recoveryUnit()/2, 2*roundTrip))
 	}
 	return c
 }
@@ -80,14 +86,14 @@ func (c *check) recovered(now time.Time, unit time.Duration) verdict {
 func (c *check) recoveryPause(now time.Time, unit time.Duration) time.Duration {
 	settled := c.settled(now)
 	acks := countAcks(settled)
-	nearBorder := acks >= 3 && 4*acks < 3*len(settled)
+	nearBorder := acks >= borderAcks && 4*acks < 3*len(settled)
 	switch {
 	case c.kind == streamRecovery:
 		return max(unit, c.wait)
 	case c.acks == 0:
 		return c.wait
 	case nearBorder:
-		return unit / 16
+		return unit / borderPings
 	}
 	return unit / 2
 }
@@ -99,20 +105,38 @@ func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Act
 		s.attempts++
 		s.check = d.newRecovery(now, s.attempts, m)
 	}
-	c := s.check
-	switch result := c.verdict(now, d.recoveryUnit()); {
+	switch result := s.check.verdict(now, d.recoveryUnit()); {
 	case result == notLossy, s.recovered:
-		well := d.wellReport(s)
-		*s = subject{report: s.report, addr: s.addr, due: now.Add(d.interval()), shownAt: now}
-		return []Action{{Verb: Tell, Report: well}, {Verb: Show, Report: well}}
+		return d.show(now, s)
 	case result == lossy:
-		s.check, s.due = nil, now.Add(d.attemptPause())
+		d.planAttempt(now, s)
 		return nil
 	}
-	next := Action{Verb: Ping, Report: s.report, Seq: c.first + uint32(len(c.pings))}
+	return d.pingForRecovery(now, s, m)
+}
+
+// show ends the hiding of a member that has recovered. Its subject stays for correctReports.
+func (d *Detector) show(now time.Time, s *subject) []Action {
+	well := d.wellReport(s)
+	*s = subject{report: s.report, addr: s.addr, due: now.Add(d.interval()), shownAt: now}
+	return []Action{{Verb: Tell, Report: well}, {Verb: Show, Report: well}}
+}
+
+// planAttempt ends the check of a hidden member, and plans the next attempt of a recovery.
+func (d *Detector) planAttempt(now time.Time, s *subject) {
+	s.check = nil
+	s.due = now.Add(d.attemptPause())
+}
+
+// pingForRecovery sends the next ping of a recovery.
+func (d *Detector) pingForRecovery(now time.Time, s *subject, m *table.Member) []Action {
+	c := s.check
+	next := Action{Verb: Ping, Report: s.report, Seq: c.nextSeq()}
+	isIndirectAttempt := s.attempts%streamAttempts == streamAttempts/2
 	if c.kind == streamRecovery {
-		next.Verb, next.Deadline = PingOverStream, now.Add(c.wait)
-	} else if s.attempts%streamAttempts == streamAttempts/2 {
+		next.Verb = PingOverStream
+		next.Deadline = now.Add(c.wait)
+	} else if isIndirectAttempt {
 		next.Via = d.chooseHelper(now, c, m)
 	}
 	if next.Via != "" {
@@ -133,7 +157,8 @@ func (d *Detector) correctReports(now time.Time, s *subject) (actions []Action) 
 	if s.reportedAgain {
 		actions = append(actions, Action{Verb: Tell, Report: d.wellReport(s)})
 	}
-	s.reportedAgain, s.due = false, now.Add(d.interval())
+	s.reportedAgain = false
+	s.due = now.Add(d.interval())
 	if now.Sub(s.shownAt) >= disprovedFor*d.interval() {
 		d.Forget(s.report.Node)
 	}

@@ -65,12 +65,19 @@ func (d *Detector) Run(now time.Time) (actions []Action) {
 			actions = append(actions, d.advance(now, s)...)
 		}
 	}
-	if hidden := d.hidden(); len(hidden) > d.limit(nil) {
-		for _, s := range hidden {
-			if !d.hasRoomFor(s.report.Node) {
-				d.Forget(s.report.Node)
-				actions = append(actions, Action{Verb: Show, Report: s.report})
-			}
+	return d.showExcess(actions)
+}
+
+// showExcess shows the hidden members that are beyond the limit, and appends that to actions.
+func (d *Detector) showExcess(actions []Action) []Action {
+	hidden := d.hidden()
+	if len(hidden) <= d.limit(nil) {
+		return actions
+	}
+	for _, s := range hidden {
+		if !d.hasRoomFor(s.report.Node) {
+			d.Forget(s.report.Node)
+			actions = append(actions, Action{Verb: Show, Report: s.report})
 		}
 	}
 	return actions
@@ -88,12 +95,13 @@ func (d *Detector) moved(s *subject) []Action {
 	return nil
 }
 
+// advance takes the next step for a subject that is due, or forgets the subject if none is left.
 func (d *Detector) advance(now time.Time, s *subject) []Action {
 	m := d.table.Peek(s.report.Node)
 	gone := m == nil || m.Gone()
 	switch {
 	case s.hidden && gone && now.Sub(s.present) < rememberedFor*d.interval():
-		s.check, s.due = nil, now.Add(d.attemptPause())
+		d.planAttempt(now, s)
 	case s.hidden && !gone:
 		return d.tryRecovery(now, s, m)
 	case !s.shownAt.IsZero() && !gone:
@@ -114,20 +122,13 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 	case result == undecided:
 		return d.pingAgain(now, s, m)
 	case result == lossy && d.hasRoomFor(m.Name()) && d.reachesOthers(m.Name()):
-		if c.kind == measurement {
-			s.report.By, s.report.Percent = d.p.Name, c.percent(now)
-		}
-		hasWaited := c.turn.After(c.since) // then other nodes have too, and their turns may have fallen into a good moment
-		if c.kind == measurement || hasWaited {
-			actions = append(actions, Action{Verb: Tell, Report: s.report})
-		}
-		s.hidden, s.present = true, now
-		s.check, s.due = nil, now.Add(d.attemptPause())
-		return append(actions, Action{Verb: Hide, Report: s.report})
-	case c.kind == confirmation:
-		s.check, s.due = nil, now.Add(disprovedFor*d.interval())
+		return d.hide(now, s)
+	case c.kind == confirmation: // the subject stays, so that copies of the report are ignored
+		s.check = nil
+		s.due = now.Add(disprovedFor * d.interval())
 	default:
-		d.restUntil = swim.MaxTime(d.restUntil, now.Add(time.Duration(c.rest(now))*d.interval()))
+		rest := time.Duration(c.rest(now)) * d.interval()
+		d.restUntil = swim.MaxTime(d.restUntil, now.Add(rest))
 		d.Forget(m.Name())
 	}
 	if s.held {
@@ -137,10 +138,28 @@ func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []
 	return actions
 }
 
+// hide ends a measurement or a confirmation that has found its member lossy.
+func (d *Detector) hide(now time.Time, s *subject) (actions []Action) {
+	c := s.check
+	if c.kind == measurement {
+		s.report.By = d.p.Name
+		s.report.Percent = c.percent(now)
+	}
+	// If this node has waited for its turn, other nodes have too. Their turns may have fallen
+	// into a good moment, so they need the report again.
+	hasWaited := c.turn.After(c.since)
+	if c.kind == measurement || hasWaited {
+		actions = append(actions, Action{Verb: Tell, Report: s.report})
+	}
+	s.hidden, s.present = true, now
+	d.planAttempt(now, s)
+	return append(actions, Action{Verb: Hide, Report: s.report})
+}
+
 // pingAgain sends the next ping of a measurement or a confirmation.
 func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Action {
-	c, n := s.check, len(s.check.pings)
-	next := Action{Verb: Ping, Report: s.report, Seq: c.first + uint32(n)}
+	c := s.check
+	next := Action{Verb: Ping, Report: s.report, Seq: c.nextSeq()}
 	if c.nextIsIndirect(now) {
 		next.Via = d.chooseHelper(now, c, m)
 	}
@@ -150,22 +169,33 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 	c.pings = append(c.pings, ping{sent: now, via: next.Via})
 	s.due = now.Add(d.pingPause(now, c))
 	actions := []Action{next}
-	if overdue := c.overdue(now); len(overdue)-countAcks(overdue) < firstLosses {
+
+	overdue := c.overdue(now)
+	if missed := len(overdue) - countAcks(overdue); missed < firstLosses {
 		return actions
 	}
 	if c.kind == confirmation && !c.told {
 		c.told = true
 		actions = append(actions, Action{Verb: Tell, Report: s.report})
 	}
-	switch {
-	case !d.p.PingsOverStream(&m.Record().Node):
+
+	if !d.p.PingsOverStream(&m.Record().Node) {
 		c.void = true // see limit
-	case now.Before(c.turn):
-	case !c.dialing && (c.kind == measurement || c.streamsFailed == 0):
+	} else if c.wantsStream(now) {
 		c.dialing = true
-		actions = append(actions, Action{Verb: PingOverStream, Report: s.report, Seq: next.Seq, Deadline: now.Add(d.streamWait(c))})
+		deadline := now.Add(d.streamWait(c))
+		actions = append(actions, Action{Verb: PingOverStream, Report: s.report, Seq: next.Seq, Deadline: deadline})
 	}
 	return actions
+}
+
+// wantsStream reports whether a check that has lost pings opens a stream now. A confirmation waits
+// for its turn, and needs only one stream that fails.
+func (c *check) wantsStream(now time.Time) bool {
+	if c.dialing || now.Before(c.turn) {
+		return false
+	}
+	return c.kind == measurement || c.streamsFailed == 0
 }
 
 // chooseHelper returns the name of the member that is to ping m, or "" if there is none.

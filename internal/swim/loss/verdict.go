@@ -10,6 +10,9 @@ const (
 	lossyScore = 32
 	wellScore  = 6 // below zero
 
+	// measuredRun acks in a row end a measurement, whatever its score.
+	measuredRun = 6
+
 	// Pings count as lost only when a later ack or a refutation shows that the process runs, and only maxGap of
 	// them at a time. So a crash, a pause or one outage never adds up to lossyScore.
 	maxGap = 12
@@ -31,40 +34,58 @@ const (
 	failedStreams = 4
 )
 
-// measured judges a measurement.
-func (c *check) measured(now time.Time, interval time.Duration) verdict {
-	var score, gap, trust int
-	answered, lostSince := false, 0 // an outage that is over has no loss after its first ack
-	var ranFor time.Duration        // from c.since to the last sign of the process
+// evidence is what the settled pings of a measurement show.
+type evidence struct {
+	score        int           // rises if the member loses packets: see lossyScore
+	trust        int           // rises if this node reaches the others: see enoughTrust
+	lostAfterAck int           // pings; an outage that is over has no loss after its first ack
+	ranFor       time.Duration // from the start of the check to the last sign of the process
+}
+
+// weigh adds up the settled pings of a measurement.
+func (c *check) weigh(now time.Time) (e evidence) {
+	gap := 0 // lost pings since the last sign of the process
+	answered := false
 	for _, p := range c.settled(now) {
 		if p.via != "" && !p.unknown() {
-			trust++
+			e.trust++
 		}
 		switch {
 		case p.unknown():
-			trust -= unknownWeight
+			e.trust -= unknownWeight
 		case p.acked:
-			score -= ackWeight
+			e.score -= ackWeight
 			answered = true
 		default:
 			gap++
 			if answered {
-				lostSince++
+				e.lostAfterAck++
 			}
 		}
 		if p.acked || p.refuted {
-			score += min(gap, maxGap)
-			gap, ranFor = 0, p.sent.Sub(c.since)
+			e.score += min(gap, maxGap)
+			e.ranFor = p.sent.Sub(c.since)
+			gap = 0
 		}
 	}
-	lasting := score >= lossyScore && ranFor >= shortestLoss*interval && lostSince >= maxGap
-	silent := c.acks == 0 && ranFor >= shortestSilence*interval
-	switch {
-	case c.provesWell(ackWeight, wellScore, 6), c.acks == 2 && len(c.pings) == 2: // the usual end
+	return e
+}
+
+// measured judges a measurement.
+func (c *check) measured(now time.Time, interval time.Duration) verdict {
+	firstTwoAcked := c.acks == 2 && len(c.pings) == 2 // the usual end
+	if firstTwoAcked || c.provesWell(ackWeight, wellScore, measuredRun) {
 		return notLossy
-	case trust <= -enoughTrust/2: // this node, or the whole network, loses packets
+	}
+	e := c.weigh(now)
+	if e.trust <= -enoughTrust/2 { // this node, or the whole network, loses packets
 		return notLossy
-	case (lasting || silent) && trust >= enoughTrust && c.streamsFailed-c.streamsAnswered >= failedStreams:
+	}
+	lasting := e.score >= lossyScore && e.ranFor >= shortestLoss*interval && e.lostAfterAck >= maxGap
+	silent := c.acks == 0 && e.ranFor >= shortestSilence*interval
+	losesPackets := lasting || silent
+	streamsFail := c.streamsFailed-c.streamsAnswered >= failedStreams
+	if losesPackets && streamsFail && e.trust >= enoughTrust {
 		return lossy
 	}
 	return undecided
@@ -74,19 +95,38 @@ func (c *check) measured(now time.Time, interval time.Duration) verdict {
 // As many more acks disprove it.
 const confirmingLosses = 8
 
+// disprovingRun acks in a row disprove a report too.
+const disprovingRun = 12
+
 // shortPause is how many intervals of silence confirm nothing.
 const shortPause = 2
 
 // confirmed judges a confirmation.
 func (c *check) confirmed(now time.Time, interval time.Duration) verdict {
-	var lost, lostIndirectly int
-	lastAck, noPause := c.since, false
+	if c.provesWell(1, confirmingLosses, disprovingRun) {
+		return notLossy
+	}
+	lost, noPause := c.countLosses(now, interval)
+	losesPackets := lost-c.acks >= confirmingLosses && noPause
+	if losesPackets && c.streamsFailed > 0 && c.goodPath(now) == "" {
+		return lossy
+	}
+	return undecided
+}
+
+// countLosses returns how many settled pings of a confirmation are known to be lost. noPause says
+// that a short pause of the member does not explain them.
+func (c *check) countLosses(now time.Time, interval time.Duration) (lost int, noPause bool) {
+	lostIndirectly := 0
+	lastAck := c.since
 	for _, p := range c.settled(now) {
 		switch {
 		case p.acked: // after a loss that this node's own link does not explain, it shows that the member runs
 			lastAck = p.sent
 			directAckAfterLoss := lost > 0 && p.via == ""
-			noPause = noPause || lostIndirectly > 0 || directAckAfterLoss
+			if lostIndirectly > 0 || directAckAfterLoss {
+				noPause = true
+			}
 		case p.via == "":
 			lost++
 		case p.nacked:
@@ -94,16 +134,11 @@ func (c *check) confirmed(now time.Time, interval time.Duration) verdict {
 			lostIndirectly++
 		}
 	}
-	noPause = noPause || now.Sub(lastAck) > shortPause*interval+c.wait/2
-	switch {
-	case c.provesWell(1, confirmingLosses, 12):
-		return notLossy
-	case lost-c.acks >= confirmingLosses && c.streamsFailed > 0 && noPause && c.goodPath(now) == "":
-		return lossy
-	}
-	return undecided
+	longSilence := now.Sub(lastAck) > shortPause*interval+c.wait/2
+	return lost, noPause || longSilence
 }
 
+// verdict judges a check of any kind.
 func (c *check) verdict(now time.Time, interval time.Duration) verdict {
 	full := len(c.pings) == maxPings
 	switch {
