@@ -37,6 +37,9 @@ const (
 	// have brought nothing, there is one for every roundsPerRepair regular rounds.
 	repairBurst     = 5
 	roundsPerRepair = 2
+
+	// A difference is between 1 and maxDifference, so that it takes one byte in msgpack.
+	maxDifference = 127
 )
 
 // Checksum returns the value for wire.Ping.Checksum. It is 0 if this node takes no part in repairs.
@@ -54,7 +57,7 @@ func (r *Reconciler) Probed(now time.Time, theirs uint32) (difference uint32) {
 		r.mismatch = mismatch{}
 		return 0
 	}
-	difference = 1 + (own^theirs)%127 // one byte in msgpack
+	difference = 1 + (own^theirs)%maxDifference
 	r.mismatch.note(now, difference)
 	return difference
 }
@@ -83,13 +86,17 @@ func (r *Reconciler) Differs(now time.Time, difference uint32) (repair, first bo
 		return false, false
 	}
 	first = m.wait == 0
-	m.since, m.sameSince, m.wait = now, now, min(2*wait, r.Pause())
+	m.since = now
+	m.sameSince = now
+	m.wait = min(2*wait, r.Pause())
 	return true, first
 }
 
 // Learned says that a push/pull has brought an update. If a repair has just begun, it was not futile.
 func (r *Reconciler) Learned(now time.Time) {
-	if m := &r.mismatch; m.wait > 0 && now.Sub(m.since) <= 2*r.p.ProbeInterval {
+	m := &r.mismatch
+	repairJustBegan := m.wait > 0 && now.Sub(m.since) <= 2*r.p.ProbeInterval
+	if repairJustBegan {
 		r.futileRepairs = rate.Limiter{}
 		m.wait = min(m.wait, r.p.ProbeInterval)
 	}

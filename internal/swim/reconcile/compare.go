@@ -46,6 +46,9 @@ const (
 	maxFirstSymbols = 100
 
 	maxMores = 2
+
+	// A listener lacks many members if its table is shorter by over one in lackingShare.
+	lackingShare = 8
 )
 
 // symbolShare returns how many symbols a listener sends on one stream at most, if its view has that many members.
@@ -59,14 +62,15 @@ func (r *Reconciler) viewSize() uint32 { return uint32(r.table.Live()) }
 func (r *Reconciler) Hello(x *Comparison) swim.Turn {
 	*x = Comparison{said: wire.SyncHello}
 	ask := min(max(2*r.rounds.differed, fewestSymbols), maxFirstSymbols)
-	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncHello, Members: r.viewSize(), View: r.table.Fingerprint(), Ask: uint16(ask)}, Cluster: r.cluster}
+	hello := wire.Sync{Kind: wire.SyncHello, Members: r.viewSize(), View: r.table.Fingerprint(), Ask: uint16(ask)}
+	return swim.Turn{Sync: hello, Cluster: r.cluster}
 }
 
 // AnsweredWithTable ends the dialer's side, because the listener has answered the hello with a table of that many
 // entries. The listener has learned nothing then. If it lacks many members, it may have restarted, and needs this node's table now.
 func (r *Reconciler) AnsweredWithTable(x *Comparison, entries int) {
 	x.Ended = swim.WholeTable
-	if entries < r.table.Live()-r.table.Live()/8 {
+	if entries < r.table.Live()-r.table.Live()/lackingShare {
 		x.Ended = swim.TooDifferent
 	}
 }
@@ -75,58 +79,88 @@ func (r *Reconciler) AnsweredWithTable(x *Comparison, entries int) {
 // from the header of the message. Respond overwrites in.Symbols. The caller merges the states
 // of a give or a last afterwards, with Origin.Partial. The only error is wire.ErrSync.
 func (r *Reconciler) Respond(x *Comparison, in *wire.Sync, cluster []byte) (out swim.Turn, err error) {
-	switch said := x.said; {
-	case x.Ended != swim.Unfinished && !(said == wire.SyncEqual && in.Kind == wire.SyncGive):
+	if !x.expects(in) {
 		return out, wire.ErrSync
-	case said == 0 && in.Kind == wire.SyncHello:
+	}
+	switch in.Kind {
+	case wire.SyncHello:
 		out = r.answerHello(x, in, cluster)
-	case said == wire.SyncHello && in.Kind == wire.SyncEqual:
+	case wire.SyncEqual:
 		r.MergeClusterIDs(cluster, r.table.Len())
 		if in.User {
 			out.Sync.Kind = wire.SyncGive
 		} else {
 			x.Ended = swim.Settled
 		}
-	case (said == wire.SyncHello || said == wire.SyncMore) && in.Kind == wire.SyncSymbols:
+	case wire.SyncSymbols:
 		if r.cluster.Intersects(swim.ReceivedIDs(cluster)) {
 			r.MergeClusterIDs(cluster, r.table.Len())
 		}
 		out = r.findDifference(x, in)
-	case said == wire.SyncSymbols && in.Kind == wire.SyncMore:
+	case wire.SyncMore:
 		ask := int(in.Ask)
 		x.mores++
-		if x.mores > maxMores || ask == 0 || ask > wire.MaxSymbols || x.symbols+ask > x.share {
+		if x.mores > maxMores || !x.maySend(ask) {
 			return out, wire.ErrSync
 		}
 		out = r.symbolsTurn(x, ask)
-	case (said == wire.SyncSymbols || said == wire.SyncEqual) && in.Kind == wire.SyncGive && len(in.Ranks) <= x.latest:
-		x.Ended, x.Differences = swim.Settled, len(in.Ranks)
-		out = swim.Turn{Sync: wire.Sync{Kind: wire.SyncLast}, Entries: r.entriesAt(in.Ranks)}
-	case said == wire.SyncGive && in.Kind == wire.SyncLast:
+	case wire.SyncGive:
 		x.Ended = swim.Settled
-	default:
-		return out, wire.ErrSync
+		x.Differences = len(in.Ranks)
+		out = swim.Turn{Sync: wire.Sync{Kind: wire.SyncLast}, Entries: r.entriesAt(in.Ranks)}
+	case wire.SyncLast:
+		x.Ended = swim.Settled
 	}
 	x.said = out.Sync.Kind
 	return out, nil
 }
 
+// expects reports whether in may follow the last message of this side.
+func (x *Comparison) expects(in *wire.Sync) bool {
+	bringsUserState := x.said == wire.SyncEqual && in.Kind == wire.SyncGive
+	if x.Ended != swim.Unfinished && !bringsUserState {
+		return false
+	}
+	switch in.Kind {
+	case wire.SyncHello:
+		return x.said == 0
+	case wire.SyncEqual:
+		return x.said == wire.SyncHello
+	case wire.SyncSymbols:
+		return x.said == wire.SyncHello || x.said == wire.SyncMore
+	case wire.SyncMore:
+		return x.said == wire.SyncSymbols
+	case wire.SyncGive:
+		return (x.said == wire.SyncSymbols || x.said == wire.SyncEqual) && len(in.Ranks) <= x.latest
+	case wire.SyncLast:
+		return x.said == wire.SyncGive
+	}
+	return false
+}
+
+// maySend reports whether the listener may answer with n further symbols.
+func (x *Comparison) maySend(n int) bool {
+	return n != 0 && n <= wire.MaxSymbols && x.symbols+n <= x.share
+}
+
 // answerHello returns equal or symbols. It sends no symbols if the sizes of the views differ too much. Nor does
 // it if the dialer may belong to another cluster, because only whole tables can tell: see Core.MayMerge.
 func (r *Reconciler) answerHello(x *Comparison, in *wire.Sync, cluster []byte) (out swim.Turn) {
-	ids, size := swim.ReceivedIDs(cluster), r.viewSize()
+	ids := swim.ReceivedIDs(cluster)
+	bothHaveIDs := len(ids) > 0 && len(r.cluster) > 0
+	size := r.viewSize()
+	sizeGap := max(in.Members, size) - min(in.Members, size)
 	x.share = symbolShare(size)
 	switch {
 	case in.Members == size && in.View == r.table.Fingerprint():
 		x.Ended, out.Sync.Kind = swim.Settled, wire.SyncEqual
-	case len(ids) > 0 && len(r.cluster) > 0 && !r.cluster.Intersects(ids),
-		max(in.Members, size)-min(in.Members, size) > uint32(x.share/2), in.Ask == 0:
+	case bothHaveIDs && !r.cluster.Intersects(ids), sizeGap > uint32(x.share/2), in.Ask == 0:
 		x.Ended = swim.TooDifferent
 		return swim.Turn{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: size}}
 	default:
 		out = r.symbolsTurn(x, min(int(in.Ask), maxFirstSymbols, x.share))
 	}
-	if len(ids) > 0 && len(r.cluster) > 0 && !slices.Equal(ids.Present(), r.cluster.Present()) {
+	if bothHaveIDs && !slices.Equal(ids.Present(), r.cluster.Present()) {
 		out.Cluster = r.cluster
 		r.MergeClusterIDs(cluster, r.table.Len())
 	}
@@ -135,7 +169,8 @@ func (r *Reconciler) answerHello(x *Comparison, in *wire.Sync, cluster []byte) (
 
 // symbolsTurn sends the first n symbols. It repeats those of an earlier answer, because the view may have changed since.
 func (r *Reconciler) symbolsTurn(x *Comparison, n int) swim.Turn {
-	x.symbols, x.latest = x.symbols+n, n
+	x.symbols += n
+	x.latest = n
 	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: r.viewSize(), Symbols: slices.Clone(r.table.Symbols(n))}}
 }
 
@@ -148,21 +183,36 @@ func (r *Reconciler) findDifference(x *Comparison, in *wire.Sync) (out swim.Turn
 	x.symbols += len(difference)
 	difference.Subtract(r.table.Symbols(len(difference)))
 	about := difference.Estimate()
-	if elements, ok := difference.Decode(); ok {
-		ranks := make([]uint32, len(elements))
-		for i, e := range elements {
-			ranks[i] = uint32(e >> 32)
-		}
-		slices.Sort(ranks)
-		ranks = slices.Compact(ranks)
-		x.Differences, x.elements = len(ranks), len(elements)
-		return swim.Turn{Sync: wire.Sync{Kind: wire.SyncGive, Ranks: ranks}, Entries: r.entriesAt(ranks)}
+	elements, ok := difference.Decode()
+	if !ok {
+		return x.askForMore(len(difference), about)
 	}
-	ask := min(max(sketch.Needed(about), 2*len(difference)), x.share-x.symbols, wire.MaxSymbols)
+	ranks := ranksOf(elements)
+	x.Differences = len(ranks)
+	x.elements = len(elements)
+	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncGive, Ranks: ranks}, Entries: r.entriesAt(ranks)}
+}
+
+// ranksOf returns the ranks of the members in a difference, sorted and each once.
+func ranksOf(elements []uint64) []uint32 {
+	ranks := make([]uint32, len(elements))
+	for i, e := range elements {
+		ranks[i] = uint32(e >> 32)
+	}
+	slices.Sort(ranks)
+	return slices.Compact(ranks)
+}
+
+// askForMore follows received symbols that were too few for a difference of about that many
+// elements. It ends the comparison if the listener may not send enough symbols.
+func (x *Comparison) askForMore(received, about int) swim.Turn {
+	wanted := max(sketch.Needed(about), 2*received)
+	ask := min(wanted, x.share-x.symbols, wire.MaxSymbols)
+	tooFew := ask <= max(received, about+about/4)
 	x.mores++
-	if x.mores > maxMores || len(difference) == 0 || ask <= max(len(difference), about+about/4) {
+	if x.mores > maxMores || received == 0 || tooFew {
 		x.Ended = swim.TooDifferent
-		return out
+		return swim.Turn{}
 	}
 	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncMore, Ask: uint16(ask)}}
 }
@@ -174,7 +224,8 @@ func (r *Reconciler) entriesAt(ranks []uint32) (entries []swim.Entry) {
 			entries = append(entries, m.Entry())
 		}
 		if g, ok := r.tombstones[rank]; ok && r.table.Named(g.name) == nil {
-			entries = append(entries, swim.Entry{Node: &swim.Record{Node: swim.Node{Name: g.name, State: swim.Dead}}, Incarnation: g.incarnation})
+			dead := &swim.Record{Node: swim.Node{Name: g.name, State: swim.Dead}}
+			entries = append(entries, swim.Entry{Node: dead, Incarnation: g.incarnation})
 		}
 	}
 	return entries

@@ -61,7 +61,8 @@ func (r *Reconciler) SetClusterID(id uint64) {
 // The result says that two clusters of several members become one. Only the nodes that exchange the first
 // tables get true.
 func (r *Reconciler) MergeClusterIDs(received []byte, entries int) (two bool) {
-	mine, theirs := r.cluster, swim.ReceivedIDs(received)
+	mine := r.cluster
+	theirs := swim.ReceivedIDs(received)
 	if len(mine) == 0 || len(theirs) == 0 || entries == 0 {
 		return false
 	}

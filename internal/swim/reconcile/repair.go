@@ -23,7 +23,8 @@ func (r *Reconciler) RepairIsDue(now time.Time) bool {
 	if !r.p.StateRepairs || r.p.PushPullInterval <= 0 {
 		return false
 	}
-	pause, first := r.p.PushPullInterval/repairHaste, r.repairAt.IsZero()
+	pause := r.p.PushPullInterval / repairHaste
+	first := r.repairAt.IsZero()
 	due := !first && !now.Before(r.repairAt)
 	many := r.table.Count(swim.Suspect)+r.table.Count(swim.Dead) >= max(2, r.table.Len()/repairShare)
 	switch {

@@ -66,6 +66,10 @@ const (
 	// During a mass start, extra rounds come haste times as often, and may cost haste times as much.
 	haste = 10
 
+	// An extra round comes early by a random time, up to its pause divided by extraJitter. Members
+	// that want a round because of the same update must not all begin together.
+	extraJitter = 4
+
 	// After wholesEnough members in a row have answered with their tables, only every helloEvery-th round tries to compare.
 	wholesEnough = 3
 	helloEvery   = 4
@@ -81,9 +85,12 @@ func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members 
 	if r.extra {
 		return d, 1
 	}
-	d.Compare = r.triesHello() && r.Compares() && !(r.p.Identity.On && (r.wants(stormy) || lacksKeys))
+	mayCompare := r.triesHello()
+	needsKeys := r.p.Identity.On && (r.wants(stormy) || lacksKeys)
+	d.Compare = mayCompare && r.Compares() && !needsKeys
 	if at := now.Sub(r.table.Epoch()); at >= r.userDue {
-		d.User, r.userDue = true, at+r.p.PushPullInterval
+		d.User = true
+		r.userDue = at + r.p.PushPullInterval
 	}
 	r.count(stormy)
 	r.table.TrimSketch()
@@ -120,10 +127,12 @@ func (r *Reconciler) triesHello() bool {
 func (r *Reconciler) Compared(x *Comparison) {
 	switch x.Ended {
 	case swim.Settled:
-		r.wholes, r.differed = 0, uint8(min(x.elements, maxFirstSymbols))
+		r.wholes = 0
+		r.differed = uint8(min(x.elements, maxFirstSymbols))
 		r.cost += int32(x.symbols + 2*x.Differences)
 	case swim.TooDifferent:
-		r.wholes, r.cost = 0, int32(r.table.Len()) // whole tables follow
+		r.wholes = 0
+		r.cost = int32(r.table.Len()) // whole tables follow
 	case swim.WholeTable:
 		r.wholes = min(r.wholes+1, wholesEnough)
 	}
@@ -146,7 +155,8 @@ func (r *Reconciler) Ended(now time.Time) time.Time {
 	if r.wants(Hasty) {
 		share /= haste
 	}
-	r.cost, r.rested = 0, now.Sub(r.table.Epoch())+time.Duration(share*float64(pause))
+	r.cost = 0
+	r.rested = now.Sub(r.table.Epoch()) + time.Duration(share*float64(pause))
 	if r.extra {
 		return r.table.Epoch().Add(r.regular)
 	}
@@ -154,12 +164,16 @@ func (r *Reconciler) Ended(now time.Time) time.Time {
 }
 
 // Regular makes the next round a regular one, at that time.
-func (r *Reconciler) Regular(due time.Time) { r.regular, r.extra = due.Sub(r.table.Epoch()), false }
+func (r *Reconciler) Regular(due time.Time) {
+	r.regular = due.Sub(r.table.Epoch())
+	r.extra = false
+}
 
 // Hurry asks for rounds before the next regular one, and Sooner plans them. Each pace keeps its own count, because a
 // lasting request for a slow pace must neither end a quicker one nor prolong it.
 func (r *Reconciler) Hurry(now time.Time, pace Pace) {
-	if at := now.Sub(r.table.Epoch()); pace == Hasty && !r.wants(Hasty) && r.rested > at {
+	becomesHasty := pace == Hasty && !r.wants(Hasty)
+	if at := now.Sub(r.table.Epoch()); becomesHasty && r.rested > at {
 		r.rested = at + (r.rested-at)/haste
 	}
 	r.hurried[pace] = pace.rounds()
@@ -175,6 +189,11 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 		r.Regular(due)
 		return due, true
 	}
+	return r.planExtra(now, next)
+}
+
+// planExtra is Sooner for an extra round.
+func (r *Reconciler) planExtra(now, next time.Time) (due time.Time, ok bool) {
 	if r.wholes > 0 || !r.Compares() {
 		return due, false
 	}
@@ -190,10 +209,10 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 		return due, false
 	}
 	if !r.extra {
-		r.regular, r.extra = next.Sub(r.table.Epoch()), true
+		r.regular = next.Sub(r.table.Epoch())
+		r.extra = true
 	}
-	// Members that want a round because of the same update must not all begin together.
-	return due.Add(-swim.RandomUpTo(r.rng, pause/4)), true
+	return due.Add(-swim.RandomUpTo(r.rng, pause/extraJitter)), true
 }
 
 // AfterJoin returns the time for a second exchange, with any member, soon after the first one that

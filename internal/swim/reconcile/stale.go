@@ -37,22 +37,34 @@ func (s *Stale) Observe(now time.Time, outOfTouch bool) (returned bool) {
 	was := s.outOfTouch
 	s.outOfTouch = outOfTouch
 	if outOfTouch && !was {
-		s.names, s.answered = map[string]bool{}, false
-		for _, m := range s.table.All() {
-			if !m.Gone() && m.Name() != s.p.Name {
-				s.names[m.Name()] = true
-			}
-		}
+		s.markAll()
 	}
 	returned = was && !outOfTouch
-	if returned { // a ping that was lost meanwhile says nothing about its member
-		for i, ping := range slices.Backward(s.pings) {
-			if now.Sub(ping.sent) >= s.p.ProbeTimeout {
-				s.takePing(i)
-			}
-		}
+	if returned {
+		s.dropLostPings(now)
 	}
 	return returned
+}
+
+// markAll makes all other living members stale.
+func (s *Stale) markAll() {
+	s.names = map[string]bool{}
+	s.answered = false
+	for _, m := range s.table.All() {
+		if !m.Gone() && m.Name() != s.p.Name {
+			s.names[m.Name()] = true
+		}
+	}
+}
+
+// dropLostPings forgets the pings that have timed out. A ping that was lost while this node was out
+// of touch says nothing about its member.
+func (s *Stale) dropLostPings(now time.Time) {
+	for i, ping := range slices.Backward(s.pings) {
+		if now.Sub(ping.sent) >= s.p.ProbeTimeout {
+			s.takePing(i)
+		}
+	}
 }
 
 // Has reports whether a member is stale.
@@ -72,7 +84,9 @@ func (s *Stale) HeardOf(name string) {
 func (s *Stale) Remove(name string) {
 	delete(s.names, name)
 	if len(s.names) == 0 {
-		s.names, s.pings, s.pingTo = nil, nil, nil
+		s.names = nil
+		s.pings = nil
+		s.pingTo = nil
 	}
 }
 
@@ -89,7 +103,7 @@ func (s *Stale) Ask(now time.Time, name string) (seq uint32, ok bool) {
 	if s.pingTo == nil {
 		s.pingTo = map[string]*stalePing{}
 	}
-	ping = &stalePing{name, s.rng.Uint32(), now}
+	ping = &stalePing{name: name, seq: s.rng.Uint32(), sent: now}
 	s.pings = append(s.pings, ping)
 	s.pingTo[name] = ping
 	return ping.seq, true
