@@ -15,7 +15,9 @@ import (
 // Forgotten tries the seeds where a member was, because that member does not know this node.
 func (h *Search) Forgotten(now time.Time, name string) {
 	for i := range h.seeds {
-		if s := &h.seeds[i]; s.Answered && !s.since.IsZero() && s.forgot == "" && s.had(name) {
+		s := &h.seeds[i]
+		stillSought := s.Answered && !s.since.IsZero()
+		if stillSought && s.forgot == "" && s.had(name) {
 			s.forgot, s.since = name, now
 			h.hurrySeed(s)
 		}

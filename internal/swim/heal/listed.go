@@ -39,11 +39,12 @@ func (h *Search) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 			mark(m.Addr())
 		}
 	}
+	lostAll := len(h.lost) > 0 && h.alone()
 	for i := range h.seeds {
 		s := &h.seeds[i]
 		for _, r := range s.residents {
 			// A balancer that once led to this node does not show that the lost members are gone for good.
-			outdated := r.name == h.p.Name && !s.occupied && len(h.lost) > 0 && h.alone()
+			outdated := r.name == h.p.Name && !s.occupied && lostAll
 			if !r.advertised && !h.isAway(r) && !outdated {
 				mark(r.at)
 			}
@@ -57,9 +58,7 @@ func (h *Search) NoSeed() bool {
 	addrs := slices.Clip(h.listed)
 	for i := range h.seeds {
 		s := &h.seeds[i]
-		isThere := func(r resident) bool { // a member that has moved is still behind its host name
-			return !h.isAway(r) && (!s.Addr.IsValid() || !r.advertised || h.table.Named(r.name).Addr() == r.at)
-		}
+		isThere := func(r resident) bool { return !h.isAway(r) && !h.hasMovedFrom(s, r) }
 		if slices.ContainsFunc(s.residents, isThere) || h.leadsToCluster(s) {
 			return false
 		}
@@ -74,6 +73,12 @@ func (h *Search) NoSeed() bool {
 		}
 	}
 	return true
+}
+
+// hasMovedFrom reports whether s no longer leads to r, which must not be away. A member with a new
+// address is still behind its host name or balancer.
+func (h *Search) hasMovedFrom(s *seed, r resident) bool {
+	return s.Addr.IsValid() && r.advertised && h.table.Named(r.name).Addr() != r.at
 }
 
 // OnlyOwnSeeds reports whether a node that is alone has seeds, and is at each of them. The program's list

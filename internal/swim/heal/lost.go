@@ -40,9 +40,12 @@ const (
 	healTogether = 32
 
 	// restartIntervals is for how many ProbeIntervals after a crash a lone node with the member's
-	// name and address may be its new process. It covers the first two attempts, and
-	// three times as long covers the third.
+	// name and address may be its new process. It covers the first two attempts.
 	restartIntervals = 15
+
+	// stillAloneIntervals is for how many ProbeIntervals after the crash that node may be found
+	// alone once more. It covers the third attempt.
+	stillAloneIntervals = 3 * restartIntervals
 )
 
 // lost is a failed member that this node looks for.
@@ -181,10 +184,12 @@ func (h *Search) Found(name string) bool {
 // Forget is Found, and also ends the search for the seed that Join was given as name, and for the member
 // of that name at the seeds where it was.
 func (h *Search) Forget(name string) bool {
-	seed, resident := h.seedOf(name) != nil, h.ForgetResident(name)
+	wasSeed := h.seedOf(name) != nil
+	wasResident := h.ForgetResident(name)
 	h.dropSeed(name)
 	h.forgetLeaver(name)
-	return h.Found(name) || seed || resident
+	wasLost := h.Found(name)
+	return wasLost || wasSeed || wasResident
 }
 
 // hurry makes the pauses between pings to lost members short again.
@@ -201,6 +206,11 @@ func (h *Search) longestPause() time.Duration {
 	return h.p.HealInterval * time.Duration(1+h.table.Live()/healTogether)
 }
 
+// jitter returns a random time between half of pause and one and a half times pause.
+func (h *Search) jitter(pause time.Duration) time.Duration {
+	return pause/2 + swim.RandomUpTo(h.rng, pause)
+}
+
 // schedule sets the time of the next ping to a lost member.
 func (h *Search) schedule(now time.Time) {
 	if h.leaving || h.p.HealInterval <= 0 || len(h.lost) == 0 {
@@ -209,7 +219,8 @@ func (h *Search) schedule(now time.Time) {
 		h.interval = min(max(2*h.interval, h.firstPause()), h.longestPause())
 		// A new loss may only bring the next attempt forward. Otherwise members that fail one
 		// after the other would put it off for ever.
-		if due := now.Add(h.interval/2 + swim.RandomUpTo(h.rng, h.interval)); h.due.IsZero() || due.Before(h.due) {
+		due := now.Add(h.jitter(h.interval))
+		if h.due.IsZero() || due.Before(h.due) {
 			h.due = due
 		}
 	}
@@ -221,8 +232,7 @@ func (h *Search) scheduleOlder(now time.Time) {
 	if older, _ := h.losses(); len(older) == 0 || h.due.IsZero() {
 		h.olderDue = time.Time{}
 	} else if h.olderDue.IsZero() {
-		pause := h.longestPause()
-		h.olderDue = now.Add(pause/2 + swim.RandomUpTo(h.rng, pause))
+		h.olderDue = now.Add(h.jitter(h.longestPause()))
 	}
 }
 
@@ -263,7 +273,8 @@ func (h *Search) InPlaceOfProbe(now time.Time) *swim.Node {
 	if len(silent) < 2 {
 		return nil
 	}
-	return silent[int(uint64(now.UnixNano()/int64(h.p.ProbeInterval))%uint64(len(silent)))]
+	round := uint64(now.UnixNano() / int64(h.p.ProbeInterval))
+	return silent[round%uint64(len(silent))]
 }
 
 // Pinged plans the next ping.

@@ -38,34 +38,54 @@ func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, 
 	if kind == swim.DialSeed && s.HasLeft() {
 		return false, false // its process has not ended yet
 	}
-	ids, alone := swim.ReceivedIDs(s.Cluster), s.Members == 1
-	l, seeds := h.named(to.Name), h.seedsAt(kind, to, s.At.Addr)
+	ids := swim.ReceivedIDs(s.Cluster)
+	l := h.named(to.Name)
 	hasFormerID := l != nil && l.cluster.Intersects(ids)
-	ours = cluster.Intersects(ids) || hasFormerID
-	if itself := s.Itself(); itself != nil && kind != swim.DialPushPull {
-		ours = ours || slices.ContainsFunc(seeds, func(s *seed) bool { return s.had(string(itself.Name)) })
-	}
-	justCrashed := l != nil && l.alone && now.Sub(l.since) <= 3*restartIntervals*h.p.ProbeInterval
-	mayHaveRestarted := alone && (len(seeds) > 0 || justCrashed) // then it has a new cluster id
-	namesSuffice := len(ids) == 0 || mayHaveRestarted
-	if !ours && namesSuffice {
-		ours = slices.ContainsFunc(s.States, func(r wire.NodeState) bool {
-			at := swim.AddrPort(r.Addr, h.p.PortOf(r.Port))
-			itself := at == s.At.Addr || string(r.Name) == to.Name
-			return (alone || !itself) && h.KnewAt(r.Name, at)
-		})
-	}
-	if ours {
+	if cluster.Intersects(ids) || hasFormerID {
 		return true, false
 	}
+
+	seeds := h.seedsAt(kind, to, s.At.Addr)
+	if kind != swim.DialPushPull && isFormerResident(s, seeds) {
+		return true, false
+	}
+
+	alone := s.Members == 1
+	stillAlone := l != nil && l.alone && now.Sub(l.since) <= stillAloneIntervals*h.p.ProbeInterval
+	mayHaveRestarted := alone && (len(seeds) > 0 || stillAlone) // then it has a new cluster id
+	namesSuffice := len(ids) == 0 || mayHaveRestarted
+	if namesSuffice && h.listsKnownMember(to, s, alone) {
+		return true, false
+	}
+
 	if kind == swim.DialPushPull {
 		return false, false // this node was not looking for a lost member there: see package admit
 	}
-	if alone && l != nil && l.crashed && now.Sub(l.since) <= restartIntervals*h.p.ProbeInterval {
-		l.alone = true
+	justCrashed := l != nil && l.crashed && now.Sub(l.since) <= restartIntervals*h.p.ProbeInterval
+	if alone && justCrashed {
+		l.alone = true // the next attempt decides
 		return false, false
 	}
 	return false, h.foundNonMember(to, s, seeds)
+}
+
+// isFormerResident reports whether the seen node has the name of a resident of these seeds.
+func isFormerResident(seen *swim.Sighting, seeds []*seed) bool {
+	itself := seen.Itself()
+	if itself == nil {
+		return false
+	}
+	return slices.ContainsFunc(seeds, func(s *seed) bool { return s.had(string(itself.Name)) })
+}
+
+// listsKnownMember reports whether the table that was seen has a member by a name and at an address
+// that this node knows. The table's owner counts only if it is alone.
+func (h *Search) listsKnownMember(to swim.Endpoint, seen *swim.Sighting, alone bool) bool {
+	return slices.ContainsFunc(seen.States, func(r wire.NodeState) bool {
+		at := swim.AddrPort(r.Addr, h.p.PortOf(r.Port))
+		isOwner := at == seen.At.Addr || string(r.Name) == to.Name
+		return (alone || !isOwner) && h.KnewAt(r.Name, at)
+	})
 }
 
 // foundNonMember ends the search at an address where a dial has found another cluster. A seed that has answered is
@@ -74,7 +94,8 @@ func (h *Search) foundNonMember(to swim.Endpoint, seen *swim.Sighting, seeds []*
 	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return l.node.AddrPort() == seen.At.Addr || l.node.Name == to.Name })
 	reported := false
 	for _, s := range seeds {
-		reported, s.nonMember = reported || s.nonMember, true
+		reported = reported || s.nonMember
+		s.nonMember = true
 		if !s.Answered {
 			s.since = time.Time{}
 		}

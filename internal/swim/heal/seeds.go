@@ -91,14 +91,17 @@ func (h *Search) RememberSeeds(now time.Time, seeds []swim.Seed) {
 		if old := h.seedOf(s.Arg); old != nil {
 			next = *old
 			if old.occupied || old.fades(now) {
-				next.due, next.pause = time.Time{}, 0
+				next.dropPlan()
 			}
 			h.dropSeed(s.Arg)
 		}
 		if len(h.seeds) == maxSeeds {
 			h.dropOldestSeed()
 		}
-		next.Seed, next.active, next.since, next.occupied = swim.Seed{Arg: s.Arg, Addr: s.Addr}, now, now, s.Answered
+		next.Seed = swim.Seed{Arg: s.Arg, Addr: s.Addr}
+		next.active = now
+		next.since = now
+		next.occupied = s.Answered
 		if s.Answered {
 			h.seedAnswered(&next)
 		}
@@ -125,8 +128,13 @@ func (h *Search) SeedReached(arg string, at netip.AddrPort, name string) {
 // SeedIsMember says that an address of the seed arg is that of the member with that name. The member replaces
 // a resident only if it has answered this node, because anybody can invent a member there.
 func (h *Search) SeedIsMember(arg string, at netip.AddrPort, name string) {
-	s, m := h.seedOf(arg), h.table.Named(name)
-	if s != nil && m != nil && (m.RTT.Mean > 0 || s.residentAt(at) == nil) {
+	s := h.seedOf(arg)
+	m := h.table.Named(name)
+	if s == nil || m == nil {
+		return
+	}
+	hasAnswered := m.RTT.Mean > 0
+	if hasAnswered || s.residentAt(at) == nil {
 		h.settleAt(s, at, name)
 	}
 }
@@ -141,7 +149,7 @@ func (h *Search) SeedRefused(arg string) {
 // settleAt makes a node the resident at an address of s. If there is no room, it takes the place of the oldest that is gone.
 func (h *Search) settleAt(s *seed, at netip.AddrPort, name string) {
 	m := h.table.Named(name)
-	r := resident{at, name, m != nil && m.Addr() == at}
+	r := resident{at: at, name: name, advertised: m != nil && m.Addr() == at}
 	s.residents = slices.DeleteFunc(s.residents, func(old resident) bool { return old.at == r.at })
 	if len(s.residents) < maxResidents {
 		s.residents = append(s.residents, r)
@@ -153,6 +161,12 @@ func (h *Search) settleAt(s *seed, at netip.AddrPort, name string) {
 func (h *Search) isDeserted(s seed) bool {
 	return !slices.ContainsFunc(s.residents, func(r resident) bool { return !h.isAway(r) })
 }
+
+// dropPlan cancels the next attempt at s. If PlanSeeds plans another, it takes the first pause.
+func (s *seed) dropPlan() { s.due, s.pause = time.Time{}, 0 }
+
+// isPlanned reports whether s waits for an attempt.
+func (s *seed) isPlanned() bool { return !s.dialing && !s.due.IsZero() }
 
 func (s *seed) fades(now time.Time) bool { return now.Sub(s.since) > joinTime }
 
@@ -217,17 +231,27 @@ func (h *Search) ForgetResident(name string) (found bool) {
 
 // howToTry says whether a seed is worth an attempt now. peek says that it is only a hint.
 func (h *Search) howToTry(now time.Time, s *seed) (try, peek bool) {
-	self := h.self()
-	switch alone := h.table.Alone(self); {
-	case h.leaving || h.p.HealInterval <= 0 || s.since.IsZero() || now.Sub(s.since) > h.p.HealFor:
+	searchIsOff := h.leaving || h.p.HealInterval <= 0
+	searchHasEnded := s.since.IsZero() || now.Sub(s.since) > h.p.HealFor
+	if searchIsOff || searchHasEnded {
 		return false, false
-	case self != nil && s.Addr == self.Addr():
-		return false, false
-	case (alone || now.Sub(s.active) < joinTime) && !(s.Answered && s.Addr.IsValid()):
-		return true, false
-	default:
-		return alone || !s.Answered || s.forgot != "" || slices.ContainsFunc(s.residents, h.isAway), true
 	}
+	self := h.self()
+	if self != nil && s.Addr == self.Addr() {
+		return false, false
+	}
+	alone := h.table.Alone(self)
+	joinContinues := alone || now.Sub(s.active) < joinTime
+	onlyAHint := s.Answered && s.Addr.IsValid() // an IP address that has answered
+	if joinContinues && !onlyAHint {
+		return true, false
+	}
+	return alone || h.mayLeadToMissing(s), true
+}
+
+// mayLeadToMissing reports whether a node that is missing from the cluster may be at s.
+func (h *Search) mayLeadToMissing(s *seed) bool {
+	return !s.Answered || s.forgot != "" || slices.ContainsFunc(s.residents, h.isAway)
 }
 
 // PlanSeeds gives each seed that is worth an attempt a time for it. As with lost members, the pauses double, and
@@ -239,20 +263,21 @@ func (h *Search) PlanSeeds(now time.Time) {
 		if try, _ := h.howToTry(now, s); try {
 			worth = append(worth, s)
 		} else {
-			s.due, s.pause = time.Time{}, 0
+			s.dropPlan()
 		}
 	}
-	gap := h.p.HealInterval / seedHaste / healTogether
+
+	gap := h.p.HealInterval / seedHaste / healTogether // between the attempts of two members
 	longestSpread := time.Duration(max(0, h.table.Live()-seedCallers)) * gap
 	for _, s := range worth {
 		if s.justLost && s.due.Sub(now) > 2*s.pause+longestSpread { // the cluster has shrunk
-			s.due, s.pause = time.Time{}, 0
+			s.dropPlan()
 		}
 		if s.dialing || !s.due.IsZero() {
 			continue
 		}
 		s.pause = min(max(2*s.pause, h.firstPause()), h.longestSeedPause(now, s, worth))
-		s.due = now.Add(s.pause/2 + swim.RandomUpTo(h.rng, s.pause))
+		s.due = now.Add(h.jitter(s.pause))
 		if s.justLost {
 			s.due = s.due.Add(swim.Spread(h.rng, h.table.Live(), seedCallers, gap))
 		}
@@ -293,7 +318,7 @@ func (h *Search) dueSeed(now time.Time) *seed {
 		return nil
 	}
 	for i := range h.seeds {
-		if s := &h.seeds[i]; !s.dialing && !s.due.IsZero() && !s.due.After(now) && next.olderThan(s) {
+		if s := &h.seeds[i]; s.isPlanned() && !s.due.After(now) && next.olderThan(s) {
 			next = s
 		}
 	}
@@ -337,7 +362,8 @@ func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 // the seed stands for members only. Such a member may be invented, so it must have answered too.
 func (h *Search) SeedTried(now time.Time, arg string, ok bool) {
 	if s := h.seedOf(arg); s != nil {
-		s.dialing, s.putOff = false, !ok && !s.due.IsZero()
+		s.dialing = false
+		s.putOff = !ok && !s.due.IsZero() // only PutOffSeed plans during an attempt
 		if s.putOff {
 			return
 		}
@@ -357,7 +383,8 @@ func (h *Search) SeedTried(now time.Time, arg string, ok bool) {
 // ever answered this node. If m was the last other member, this node tries all seeds soon.
 func (h *Search) MemberGone(now time.Time, m *table.Member) {
 	h.NoteLeaver(now, m)
-	at, alone := m.Addr(), h.alone()
+	at := m.Addr()
+	alone := h.alone()
 	for i := range h.seeds {
 		s := &h.seeds[i]
 		if m.RTT.Mean > 0 && (s.Addr == at || s.residentAt(at) != nil) {
@@ -366,7 +393,9 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 		}
 		went := s.had(m.Name())
 		if went {
-			s.served, s.mayRun, s.justLost = now.Sub(s.given), false, true
+			s.served = now.Sub(s.given)
+			s.mayRun = false
+			s.justLost = true
 			s.fullSize = h.established(now) + 1
 		} else if h.table.Live()+1 >= s.fullSize {
 			s.fullSize = 0 // the loss of m does not undo the replacement
@@ -385,9 +414,11 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 // hurrySeed makes the pauses of s short again. It leaves a first pause alone, or frequent calls would put the attempt off.
 func (h *Search) hurrySeed(s *seed) {
 	if s.justLost && s.forgot != "" { // now this node has a reason of its own
-		s.due, s.pause, s.justLost = time.Time{}, 0, false
+		s.dropPlan()
+		s.justLost = false
 	}
 	if s.pause > h.firstPause() {
-		s.due, s.pause, s.occupied = time.Time{}, 0, false
+		s.dropPlan()
+		s.occupied = false
 	}
 }
