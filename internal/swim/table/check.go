@@ -9,7 +9,14 @@ import (
 
 // Check adds the invariants of the table that do not hold.
 func (t *Table) Check(broken *swim.Violations) {
-	var counts [4]int
+	counts := t.checkMembers(broken)
+	t.checkGone(broken, counts)
+	t.checkIndexes(broken)
+	t.checkZones(broken)
+}
+
+// checkMembers checks each member, and returns how many it has found in each state.
+func (t *Table) checkMembers(broken *swim.Violations) (counts [4]int) {
 	for _, m := range t.all {
 		n := m.node
 		counts[n.State]++
@@ -26,8 +33,13 @@ func (t *Table) Check(broken *swim.Violations) {
 	if counts != t.counts {
 		broken.Add("the table has %v members by state, and counts %v", counts, t.counts)
 	}
-	if gone := t.gone; len(gone) != len(t.all)-t.Live() {
-		broken.Add("%d members are listed as gone, of %v by state", len(gone), counts)
+	return counts
+}
+
+// checkGone checks the list of the members that are gone. counts is from checkMembers.
+func (t *Table) checkGone(broken *swim.Violations, counts [4]int) {
+	if len(t.gone) != len(t.all)-t.Live() {
+		broken.Add("%d members are listed as gone, of %v by state", len(t.gone), counts)
 	}
 	for i, index := range t.gone {
 		m := t.all[index]
@@ -36,6 +48,10 @@ func (t *Table) Check(broken *swim.Violations) {
 			broken.Add("%q is wrong in the list of members that are gone", m.Name())
 		}
 	}
+}
+
+// checkIndexes checks that the names, the ranks and the sketch cover the members.
+func (t *Table) checkIndexes(broken *swim.Violations) {
 	names := 0
 	for _, slot := range t.names.slots {
 		if slot != 0 {
@@ -51,6 +67,9 @@ func (t *Table) Check(broken *swim.Violations) {
 	if t.sketch != nil && t.sketch[0] != t.newSketch(1)[0] {
 		broken.Add("the sketch is not that of the table")
 	}
+}
+
+func (t *Table) checkZones(broken *swim.Violations) {
 	z := t.zones
 	if z == nil {
 		return

@@ -14,7 +14,8 @@ const keepTagsFrom = 256
 // of each member, and reads only those with the right one, about one in 256. It may miss a member, because the tags
 // can be out of date.
 func (t *Table) FindByTag(host netip.Addr, matches func(*Member) bool) (found bool, read int) {
-	all, tag := t.all, hostTag(host.AsSlice())
+	all := t.all
+	tag := hostTag(host.AsSlice())
 	if len(all) < keepTagsFrom {
 		t.tags = nil
 		return false, read

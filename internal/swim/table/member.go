@@ -66,7 +66,8 @@ type RoundTrip struct {
 func (r *RoundTrip) Observe(rtt time.Duration) {
 	x := uint32(min(max(rtt.Microseconds(), 1), 1<<30))
 	if r.Mean == 0 {
-		r.Mean, r.Deviation = x, x/2
+		r.Mean = x
+		r.Deviation = x / 2
 		return
 	}
 	diff := int64(x) - int64(r.Mean)

@@ -32,7 +32,8 @@ func (t *Table) byRank() []uint32 {
 	// because there may be a few newcomers or very many.
 	for old := t.sorted; len(fresh) > 0; {
 		last := len(fresh) - 1
-		index, from := uint32(fresh[last]), old
+		index := uint32(fresh[last])
+		from := old
 		for step := 1; from > 0; step *= 2 {
 			from = max(0, from-step)
 			if compareRanks(t.all[t.ranked[from]], t.all[index]) < 0 {

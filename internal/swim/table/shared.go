@@ -61,13 +61,16 @@ func (cr *Crowd) Share(t *Table) {
 		}
 	}
 	numbers[self+1] = 1
-	t.names.seed, t.names.slots = from.names.seed, append(t.names.slots[:0], from.names.slots...)
+	t.names.seed = from.names.seed
+	t.names.slots = append(t.names.slots[:0], from.names.slots...)
 	t.names.renumber(numbers)
 	t.ranked = t.ranked[:0]
 	for _, index := range from.ranked {
 		t.ranked = append(t.ranked, numbers[index+1]-1)
 	}
-	t.sorted, t.counts, t.crowd = from.sorted, from.counts, cr
+	t.sorted = from.sorted
+	t.counts = from.counts
+	t.crowd = cr
 	t.sketch = slices.Clone(from.sketch)
 }
 
@@ -76,12 +79,14 @@ func (cr *Crowd) copyFor(t *Table, m *Member) *Member {
 	if m == nil || m.Local != cr.mark {
 		return m
 	}
-	own, slot := *m, &t.all[t.names.indexOf(m, t.all)]
-	own.Local, *slot = nil, &own
+	own := *m
+	slot := &t.all[t.names.indexOf(m, t.all)]
+	own.Local = nil
+	*slot = &own
 	if l := cr.running; l != nil {
 		l.swaps = append(l.swaps, swap{slot, m})
 	} else {
-		cr.copies = append(cr.copies, copied{slot, &own, m})
+		cr.copies = append(cr.copies, copied{slot: slot, own: &own, from: m})
 	}
 	return &own
 }
@@ -134,13 +139,18 @@ type swap struct {
 // Lend is Share with borrowed lists. The core may run until the next call of Lend or Resume.
 func (cr *Crowd) Lend(t *Table) *Loan {
 	cr.suspend()
-	own, from := t.all[0], &cr.table
+	own := t.all[0]
+	from := &cr.table
 	self := from.names.indexOf(from.Named(t.all[0].Name()), from.all)
 	t.all, t.names = from.all, from.names
-	t.ranked, t.sorted, t.counts, t.crowd = from.ranked, from.sorted, from.counts, cr
+	t.ranked = from.ranked
+	t.sorted = from.sorted
+	t.counts = from.counts
+	t.crowd = cr
 	t.sketch = slices.Clone(from.sketch)
 	if cr.orders == nil {
-		from.tags, cr.orders = make([]byte, 0, cap(from.all)), map[string][]uint32{}
+		from.tags = make([]byte, 0, cap(from.all))
+		cr.orders = map[string][]uint32{}
 		for _, m := range from.all {
 			from.tags = append(from.tags, hostTag(m.node.Addr))
 		}
@@ -183,7 +193,8 @@ func (cr *Crowd) suspend() {
 	if l == nil {
 		return
 	}
-	t, size := l.table, cr.table.Len()
+	t := l.table
+	size := cr.table.Len()
 	known := size + len(l.newcomers)
 	if t.Len() < known || t.Len() > size+crowdRoom {
 		panic("swim: a core with borrowed lists has reaped a member, or has too many newcomers")

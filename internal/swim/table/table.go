@@ -106,7 +106,8 @@ func (t *Table) Insert(n *swim.Record, incarnation uint32, now time.Time) *Membe
 
 // Reserve makes room for n members if there is much less.
 func (t *Table) Reserve(n int) {
-	t.all, t.ranked = swim.Reserved(t.all, n), swim.Reserved(t.ranked, n)
+	t.all = swim.Reserved(t.all, n)
+	t.ranked = swim.Reserved(t.ranked, n)
 	t.names.reserve(n, t.all)
 }
 
@@ -200,7 +201,8 @@ func (t *Table) RemoveGone(drop func(*Member) bool) {
 		return order[:left]
 	}
 	t.gone = slices.Clone(keep(t.gone)) // frees the memory that a mass failure took
-	sorted, fresh := len(keep(t.ranked[:t.sorted])), keep(t.ranked[t.sorted:])
+	sorted := len(keep(t.ranked[:t.sorted]))
+	fresh := keep(t.ranked[t.sorted:])
 	t.ranked = append(t.ranked[:sorted], fresh...)
 	t.sorted = sorted
 }

@@ -67,17 +67,24 @@ func (t *Table) findNear() (near []uint32) {
 
 // rezone handles a new record of m. m keeps its zone until the shell names another one.
 func (t *Table) rezone(m *Member, was *swim.Record) {
-	z, n, index := t.zones, m.node, t.names.indexOf(m, t.all)
+	z := t.zones
+	n := m.node
+	index := t.names.indexOf(m, t.all)
 	if int(index) >= len(z.of) {
 		return
 	}
-	if z.of[index]&staleZone == 0 && (n.Port != was.Port || !n.Addr.Equal(was.Addr) || !slices.Equal(n.Meta, was.Meta)) {
+	if z.of[index]&staleZone == 0 && zoneMayDiffer(n, was) {
 		z.of[index] |= staleZone
 		z.stale++
 	}
 	if n.Gone() != was.Gone() {
 		t.updateNear(index)
 	}
+}
+
+// zoneMayDiffer reports whether two records of a member differ in their address or their metadata.
+func zoneMayDiffer(a, b *swim.Record) bool {
+	return a.Port != b.Port || !a.Addr.Equal(b.Addr) || !slices.Equal(a.Meta, b.Meta)
 }
 
 // renumber moves the entries to the indexes that RemoveGone has given the members. For numbers see there.
@@ -124,7 +131,8 @@ func (t *Table) SetZone(member, zoneName string, self *Member) {
 	if m == nil {
 		return // it has been reaped meanwhile
 	}
-	index, to := t.names.indexOf(m, t.all), zoneNamed(zoneName)
+	index := t.names.indexOf(m, t.all)
+	to := zoneNamed(zoneName)
 	if int(index) >= len(z.of) || z.at(index) == to {
 		return
 	}
@@ -183,7 +191,9 @@ func (t *Table) PickInThirdZone(other *Member, tries int, rng *rand.Rand, eligib
 	}
 	for range tries {
 		index := uint32(rng.IntN(t.Len()))
-		if m, in := t.all[index], z.at(index); in != 0 && in != z.own && in != theirs && eligible(m) {
+		in := z.at(index)
+		inThirdZone := in != 0 && in != z.own && in != theirs
+		if m := t.all[index]; inThirdZone && eligible(m) {
 			return m
 		}
 	}
