@@ -31,7 +31,8 @@ func (q *Queue) MayAnswer(m *table.Member, at, pause time.Duration) bool {
 	a := &q.answered
 	newest := q.queue.Newest()
 	lately := at - pause
-	for i, n := 1, len(a.last); i <= n; i++ {
+	n := len(a.last)
+	for i := 1; i <= n; i++ {
 		e := &a.last[(a.next-i+n)%n]
 		if e.at <= lately {
 			break

@@ -50,6 +50,9 @@ const (
 
 	// pingsInWindow is how many pings or acks in a row must be lost to stop a lane.
 	pingsInWindow = 4
+
+	// A lane that has sent nothing for silentTimeouts ProbeTimeouts begins anew.
+	silentTimeouts = 4
 )
 
 // LaneDistance returns the distance of lane i among that number of members. The first one is transmit.Ring. The
@@ -60,14 +63,17 @@ func LaneDistance(i, members int) int {
 
 // LanePacket counts a packet of lane i, which leads to m, if one may be sent now. seq is the number of the ping with which it
 // must begin, or 0. A packet that is not full waits half an interval for more broadcasts. A lane that has stopped tries
-// one packet after four ProbeTimeouts.
+// one packet after silentTimeouts.
 func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand) (seq uint32, ok bool) {
 	if p.lanes == nil {
 		p.lanes = new([transmit.Lanes]lane)
 	}
-	l, bytes, interval := &p.lanes[i], &p.backlog.Lanes[i], p.params.GossipInterval
+	l := &p.lanes[i]
+	bytes := &p.backlog.Lanes[i]
+	interval := p.params.GossipInterval
 	pause := now.Sub(l.lastSent)
-	switch silent := pause >= 4*p.params.ProbeTimeout; {
+	silent := pause >= silentTimeouts*p.params.ProbeTimeout
+	switch {
 	case l.to != m:
 		*l = lane{to: m, window: firstWindow, quickest: p.params.ProbeTimeout / 2}
 	case silent && l.sent-l.acked >= l.window:
@@ -84,9 +90,11 @@ func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand
 		return 0, false
 	}
 	*bytes -= p.params.PacketRoom
-	l.sent, l.lastSent = l.sent+1, now
+	l.sent++
+	l.lastSent = now
 	if i == transmit.Ring || l.sent-l.pinged >= l.window/pingsInWindow {
-		seq, l.pinged = rng.Uint32()|1, l.sent
+		seq = rng.Uint32() | 1
+		l.pinged = l.sent
 		l.pings = append(l.pings, lanePing{seq, l.sent, now})
 	}
 	return seq, true
@@ -124,6 +132,7 @@ func (p *Pacer) LaneAck(received time.Time, seq uint32) {
 		case l.window >= firstWindow || ping.sent%max(1, l.window) == 0: // a narrow window grows by one in an interval
 			l.window = min(l.window+1, largestWindow)
 		}
-		l.acked, l.pings = ping.sent, slices.Delete(l.pings, 0, lost+1)
+		l.acked = ping.sent
+		l.pings = slices.Delete(l.pings, 0, lost+1)
 	}
 }

@@ -66,12 +66,19 @@ func (p *Pacer) Loaded() bool { return p.load != nil }
 
 // Changed counts a change of a member, and reports whether a load begins with it.
 func (p *Pacer) Changed(now time.Time) (begins bool) {
-	interval, at := p.params.GossipInterval, now.Sub(p.table.Epoch())
+	interval := p.params.GossipInterval
+	at := now.Sub(p.table.Epoch())
 	p.changes = min(max(p.changes, at)+changeWeight*interval, at+2*loadBegins*interval)
-	if p.load != nil || !p.mayBeLoaded() || p.changes-at < loadBegins*interval || p.updates.paid.Sub(now) < loadBegins*interval {
+	if p.load != nil || !p.mayBeLoaded() {
 		return false
 	}
-	p.load, p.updates.full = &load{last: p.updates.last}, false
+	fewChanges := p.changes-at < loadBegins*interval
+	budgetIsLeft := p.updates.paid.Sub(now) < loadBegins*interval
+	if fewChanges || budgetIsLeft {
+		return false
+	}
+	p.load = &load{last: p.updates.last}
+	p.updates.full = false
 	return true
 }
 
@@ -85,14 +92,16 @@ func (p *Pacer) LoadEnds(now time.Time) bool {
 	if p.mayBeLoaded() && (p.changes > now.Sub(p.table.Epoch()) || used >= loadBegins*p.params.GossipInterval) {
 		return false
 	}
-	p.updates.last, p.load = swim.MaxTime(p.updates.last, p.load.last), nil
+	p.updates.last = swim.MaxTime(p.updates.last, p.load.last)
+	p.load = nil
 	p.updates.forgive(now.Add(Burst * p.params.GossipInterval))
 	return true
 }
 
 // mayBeLoaded reports whether the settings and the size of the cluster allow the rules for load.
 func (p *Pacer) mayBeLoaded() bool {
-	return p.params.GossipInterval > 0 && p.params.GossipNodes > 0 && p.params.Has(swim.MechEagerGossip) && p.table.Len() > swim.FewMembers
+	gossips := p.params.GossipInterval > 0 && p.params.GossipNodes > 0
+	return gossips && p.params.Has(swim.MechEagerGossip) && p.table.Len() > swim.FewMembers
 }
 
 // loadPause returns the time between two rounds of fresh joins and metadata changes. The more members there are, the more
@@ -112,7 +121,8 @@ func (p *Pacer) RecountIsDue(now time.Time) bool { return now.Sub(p.load.counted
 
 // Recounted says how many members are present and have not announced FlagShort.
 func (p *Pacer) Recounted(now time.Time, others int) {
-	p.load.counted, p.load.repaired = now, 100*others <= p.table.Live()
+	p.load.counted = now
+	p.load.repaired = 100*others <= p.table.Live()
 }
 
 // Repaired reports whether extra push/pulls bring the members the updates that they miss under load.
@@ -138,7 +148,8 @@ func (p *Pacer) LoadStep() (sent int, ok bool) {
 // SentUnderLoad takes a round with that many bytes from the budget.
 func (p *Pacer) SentUnderLoad(now time.Time, bytes int) {
 	l, interval := p.load, p.params.GossipInterval
-	l.last, l.packetsPaid = now, swim.MaxTime(l.packetsPaid, now).Add(interval/loadRounds)
+	l.last = now
+	l.packetsPaid = swim.MaxTime(l.packetsPaid, now).Add(interval / loadRounds)
 	p.updates.pay(now, min(interval, p.CostOf(bytes)), (loadBurst-1+Overdraft)*interval)
 	p.updates.countRound(p.TransmitLimit() / p.params.GossipNodes)
 }

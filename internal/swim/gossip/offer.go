@@ -60,7 +60,8 @@ func (o *Offers) Add(n *table.Update, name, from string) (size int) {
 		size = wire.CompoundPartLen + wire.OfferHeaderLen + len(from)
 	}
 	before := len(o.records)
-	o.about, o.records = append(o.about, n.About), wire.AppendOffered(o.records, n.Incarnation, name)
+	o.about = append(o.about, n.About)
+	o.records = wire.AppendOffered(o.records, n.Incarnation, name)
 	return size + len(o.records) - before
 }
 

@@ -132,7 +132,8 @@ func (p *updatePacer) sent(now time.Time, interval time.Duration, hasUpdates boo
 // pay takes cost from the budget. An urgent round is paid from both budgets, but it leaves p.paid at
 // most maxDebt ahead of now.
 func (p *updatePacer) pay(now time.Time, cost, maxDebt time.Duration) {
-	p.paid, p.gatherUntil = swim.MaxTime(p.paid, now).Add(cost), time.Time{}
+	p.paid = swim.MaxTime(p.paid, now).Add(cost)
+	p.gatherUntil = time.Time{}
 	if p.urgentRounds > 0 {
 		p.urgentPaid = swim.MaxTime(p.urgentPaid, now).Add(cost)
 		if p.paid.Sub(now) > maxDebt {
@@ -153,6 +154,7 @@ func (p *updatePacer) forgive(until time.Time) {
 
 // countRound takes one off the rounds that are still to come. rounds is as in sent.
 func (p *updatePacer) countRound(rounds int) {
-	p.fresh, p.crashRounds = max(0, p.fresh-1), max(0, p.crashRounds-1)
+	p.fresh = max(0, p.fresh-1)
+	p.crashRounds = max(0, p.crashRounds-1)
 	p.urgentRounds = max(0, min(p.urgentRounds, rounds)-1)
 }

@@ -60,7 +60,8 @@ func (q *Queue) Offers() *Offers { return q.offers }
 
 // Divide gives each class its own queue, because a load begins. It returns all entries.
 func (q *Queue) Divide() []*transmit.Entry[table.Update] {
-	q.later, q.offers = make([]transmit.Queue[table.Update], classes-1), new(Offers)
+	q.later = make([]transmit.Queue[table.Update], classes-1)
+	q.offers = new(Offers)
 	all := q.queue.All()
 	for _, e := range all {
 		q.queue.Move(e, q.Of(e.Value.Class))
@@ -136,7 +137,8 @@ func (q *Queue) new() *transmit.Entry[table.Update] {
 	if q.free == nil {
 		block := make([]transmit.Entry[table.Update], updateBlock)
 		for i := range block {
-			block[i].Next, q.free = q.free, &block[i]
+			block[i].Next = q.free
+			q.free = &block[i]
 		}
 		q.made += updateBlock
 	}
