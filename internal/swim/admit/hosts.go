@@ -80,7 +80,10 @@ const translatedFor = 3
 // portCounts reports whether a member on that host would send from the port that it announces. Between
 // hosts, ports may be mapped until a ping has shown that they are not.
 func (g *Gate) portCounts(now time.Time, host netip.Addr) bool {
-	return g.p.SendsFromOwnPort && !g.pingIsRecent(now, g.hosts.portsTranslated) && (g.hosts.portsKept || host == g.hosts.own)
+	if !g.p.SendsFromOwnPort || g.pingIsRecent(now, g.hosts.portsTranslated) {
+		return false
+	}
+	return g.hosts.portsKept || host == g.hosts.own
 }
 
 // SetOwnHost says on which host this node is.
@@ -104,7 +107,8 @@ func (g *Gate) MemberRemoved() { g.hosts.lastSender = netip.AddrPort{} }
 
 // SentByMember reports whether the message that is being handled came from a member, or may have.
 func (g *Gate) SentByMember(now time.Time) bool {
-	h, sender := &g.hosts, g.hosts.sender
+	h := &g.hosts
+	sender := h.sender
 	cannotTell := !sender.IsValid() || g.pingIsRecent(now, h.translated)
 	if cannotTell {
 		return true
@@ -135,7 +139,8 @@ func (g *Gate) SentByMember(now time.Time) bool {
 	if h.read.Count > maxHostReads {
 		return false
 	}
-	h.lastSender, h.isMember = sender, slices.ContainsFunc(g.table.All(), isSender)
+	h.lastSender = sender
+	h.isMember = slices.ContainsFunc(g.table.All(), isSender)
 	if h.isMember {
 		g.table.RenewTags()
 	}
