@@ -154,7 +154,8 @@ func (d *Penalties[T]) Died(now time.Time, name string, crashed, deaf bool) {
 		d.flaps[name] = f
 	}
 	f.before = f.penaltyAt(now)
-	f.penalty, f.at = f.before+1, now
+	f.penalty = f.before + 1
+	f.at = now
 	if crashed {
 		f.penalty = min(f.before+crashPenalty, max(f.before, firstHoldPenalty))
 	}
@@ -208,7 +209,8 @@ func (d *Penalties[T]) forgiveOne(now time.Time) bool {
 
 // forgivenBefore orders by penalty. The name breaks a tie, so that the order of a map decides nothing.
 func (f *Flap[T]) forgivenBefore(now time.Time, other *Flap[T]) bool {
-	own, others := f.penaltyAt(now), other.penaltyAt(now)
+	own := f.penaltyAt(now)
+	others := other.penaltyAt(now)
 	if own == others {
 		return f.Name < other.Name
 	}
