@@ -15,6 +15,11 @@ import (
 const (
 	defaultWatchInterval = 100 * time.Millisecond
 
+	// These count intervals: the defaults of Pause and Timeout, and the lower limit of Timeout.
+	defaultPauseIntervals   = 3
+	defaultTimeoutIntervals = 10
+	minTimeoutIntervals     = 3
+
 	// intervalPerMember is the shortest interval for each member that is heard. So a member gets at
 	// most 1,000 pings a second, even if all others watch it.
 	intervalPerMember = time.Millisecond
@@ -113,7 +118,9 @@ func (h *Heartbeat[T]) PingIsDue(now time.Time, members int) (due bool) {
 // Aim says where the next ping goes, and returns how many pings must be forgotten first.
 func (h *Heartbeat[T]) Aim(to swim.Endpoint) (forget int) {
 	if to != h.to { // another path
-		h.to, h.gaps, h.rtts = to, gaps{}, samples[time.Duration]{}
+		h.to = to
+		h.gaps = gaps{}
+		h.rtts = samples[time.Duration]{}
 		return len(h.pings)
 	}
 	return len(h.pings) / watchPings
@@ -223,12 +230,14 @@ func (w *Watch[T]) interval() time.Duration {
 func (w *Watch[T]) expected() (mean, deviation float64) {
 	mean, deviation = w.beat.gaps.distribution()
 	unit := float64(w.interval())
-	return mean*unit + float64(cmp.Or(w.p.Pause, 3*w.interval())), deviation * unit
+	pause := cmp.Or(w.p.Pause, defaultPauseIntervals*w.interval())
+	return mean*unit + float64(pause), deviation * unit
 }
 
 // limit returns the silence after which w goes down, and which detector says so.
 func (w *Watch[T]) limit() (limit time.Duration, by string) {
-	timeout := max(cmp.Or(w.p.Timeout, 10*w.interval()+w.p.Pause), 3*w.interval())
+	timeout := cmp.Or(w.p.Timeout, defaultTimeoutIntervals*w.interval()+w.p.Pause)
+	timeout = max(timeout, minTimeoutIntervals*w.interval())
 	if w.p.Phi > 0 {
 		mean, deviation := w.expected()
 		limit = time.Duration(mean + w.deviations*deviation)
