@@ -367,6 +367,7 @@ func (c *Cluster) broken(n *Node, rule string, args ...any) {
 // fail records err as the violation of a rule by n. Only the first violation is kept.
 func (c *Cluster) fail(n *Node, rule string, err error) {
 	if c.err == nil {
-		c.rule, c.err = rule, fmt.Errorf("at %v, %s: %w", c.Net.Now(), n, err)
+		c.rule = rule
+		c.err = fmt.Errorf("at %v, %s: %w", c.Net.Now(), n, err)
 	}
 }

@@ -20,7 +20,8 @@ const ruleComparison = "comparison"
 
 // say stores a turn as the message in flight, and returns its length in bytes.
 func (s *stream) say(turn swim.Turn) int {
-	s.comparison.turn, s.states = turn, wireStates(s.states[:0], turn.Entries)
+	s.comparison.turn = turn
+	s.states = wireStates(s.states[:0], turn.Entries)
 	size := len(wire.PushPullHeader{Nodes: len(s.states), Cluster: turn.Cluster, Sync: turn.Sync.Append(nil)}.Append(nil))
 	for i := range s.states {
 		size += s.states[i].Len()
@@ -31,10 +32,14 @@ func (s *stream) say(turn swim.Turn) int {
 // turnArrived handles a message of a comparison, which has reached n.
 func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
 	x, in := s.comparison, s.comparison.turn
-	side, from, at := &x.dialer, s.to.Addr(), s.to
+	side := &x.dialer
+	from := s.to.Addr()
+	at := s.to
 	s.answered = !s.answered
 	if s.answered {
-		side, from, at = &x.listener, s.opener.addr().Addr(), netip.AddrPort{}
+		side = &x.listener
+		from = s.opener.addr().Addr()
+		at = netip.AddrPort{}
 		if in.Sync.Kind == wire.SyncHello {
 			x.listenerLife = n.life
 		} else if x.listenerLife != n.life {

@@ -73,38 +73,35 @@ func (c *Cluster) Schedule(f Fault) {
 // apply makes a fault happen and returns the function that ends it. It does nothing if the fault needs a process
 // that does not run.
 func (c *Cluster) apply(f Fault) (undo func()) {
-	var n, to *Node
-	if len(f.Nodes) > 0 {
-		n = c.Nodes[f.Nodes[0]]
+	if f.Verb == "partition" {
+		c.lastID++
+		c.Net.Partition(int(c.lastID), f.Nodes...)
+		return func() { c.Net.Partition(0, f.Nodes...) }
 	}
-	if len(f.Nodes) > 1 {
-		to = c.Nodes[f.Nodes[1]]
+	switch faultVerbs[f.Verb] {
+	case 1:
+		return c.applyToNode(f, c.Nodes[f.Nodes[0]])
+	case 2:
+		return c.applyToPair(f, c.Nodes[f.Nodes[0]], c.Nodes[f.Nodes[1]])
 	}
-	life := 0
-	if n != nil && faultVerbs[f.Verb] == 1 {
-		if !n.up || n.leaving {
-			return nil
-		}
-		life = n.life
+	return c.applyToAll(f)
+}
+
+// applyToNode is apply for the verbs that name one node.
+func (c *Cluster) applyToNode(f Fault, n *Node) (undo func()) {
+	if !n.stays() {
+		return nil
+	}
+	life := n.life
+	if end := endings[f.Verb]; end != nil {
+		end(c, n)
+		return func() { c.bringBack(n, life, f.Word) }
 	}
 	alive := func() bool { return n.up && n.life == life }
-	back := func() {
-		if !n.up && n.life == life {
-			if f.Word == "recycled" {
-				c.recycle(n)
-			}
-			c.restart(n, f.Word == "moved")
-		}
-	}
-	link := c.Net.Default()
 	plainPort := func() {
 		if alive() {
 			c.Net.SetPort(n.i, simnet.Plain)
 		}
-	}
-	if end := endings[f.Verb]; end != nil {
-		end(c, n)
-		return back
 	}
 	switch f.Verb {
 	case "reset":
@@ -144,28 +141,34 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 		in, out := f.Directions()
 		c.Net.SetLoss(n.i, simnet.NodeLoss{In: in, Out: out, OnlyPackets: f.Word == "udp"})
 		return func() { c.Net.SetLoss(n.i, simnet.NodeLoss{}) }
+	case "meta":
+		c.updateMeta(n, int(f.Share))
+	case "forge":
+		return c.forge(n, nonMemberAddr, "n0", f.Share)
+	}
+	return nil
+}
+
+// bringBack starts another process at n, if the one of that life has ended and is still the latest.
+// word is from the fault that has ended it.
+func (c *Cluster) bringBack(n *Node, life int, word string) {
+	if n.up || n.life != life {
+		return
+	}
+	if word == "recycled" {
+		c.recycle(n)
+	}
+	c.restart(n, word == "moved")
+}
+
+// applyToPair is apply for the verbs that name two nodes.
+func (c *Cluster) applyToPair(f Fault, n, to *Node) (undo func()) {
+	switch f.Verb {
 	case "report":
 		return c.forgeReports(n, to)
-	case "limit":
-		c.limitProcessor(f.Share / 1000 * float64(len(c.Nodes)))
-		return func() { c.limitProcessor(0) }
 	case "cut":
 		c.Net.Cut(n.i, to.i)
 		return func() { c.Net.Mend(n.i, to.i) }
-	case "partition":
-		c.lastID++
-		c.Net.Partition(int(c.lastID), f.Nodes...)
-		return func() { c.Net.Partition(0, f.Nodes...) }
-	case "loss":
-		link.Loss = f.Share
-	case "duplicate":
-		link.Duplicate = f.Share
-	case "reorder":
-		link.Reorder = f.Share
-	case "latency":
-		link.Latency = simnet.Delay{Min: link.Latency.Min, Spread: f.By, Shape: simnet.Exponential}
-	case "meta":
-		c.updateMeta(n, int(f.Share))
 	case "accuse":
 		if n.up && to.Core != nil {
 			incarnation := uint32(min(uint64(to.Core.Incarnation())+uint64(f.Share), math.MaxUint32))
@@ -173,8 +176,6 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 		}
 	case "rival":
 		return c.rival(n, to, f.Word == "goodbye")
-	case "forge":
-		return c.forge(n, nonMemberAddr, "n0", f.Share)
 	case "lie":
 		if n.cluster == to.cluster {
 			return c.forge(to, n.addr(), n.Name, f.Share)
@@ -187,15 +188,32 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 	case "watch":
 		return c.watch(n, to)
 	case "join":
-		if n.up && to.up && !n.leaving && n.cluster == to.cluster {
+		if n.stays() && to.up && n.cluster == to.cluster {
 			c.join(n, to)
 		}
 	}
-	if faultVerbs[f.Verb] == 0 {
-		c.Net.SetDefault(link)
-		return func() { c.Net.SetDefault(c.options.Link) }
-	}
 	return nil
+}
+
+// applyToAll is apply for the verbs that name no node.
+func (c *Cluster) applyToAll(f Fault) (undo func()) {
+	if f.Verb == "limit" {
+		c.limitProcessor(f.Share / 1000 * float64(len(c.Nodes)))
+		return func() { c.limitProcessor(0) }
+	}
+	link := c.Net.Default()
+	switch f.Verb {
+	case "loss":
+		link.Loss = f.Share
+	case "duplicate":
+		link.Duplicate = f.Share
+	case "reorder":
+		link.Reorder = f.Share
+	case "latency":
+		link.Latency = simnet.Delay{Min: link.Latency.Min, Spread: f.By, Shape: simnet.Exponential}
+	}
+	c.Net.SetDefault(link)
+	return func() { c.Net.SetDefault(c.options.Link) }
 }
 
 // limitProcessor lets all nodes share a number of cores. 0 ends the limit.

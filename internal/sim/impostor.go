@@ -15,7 +15,7 @@ var nonMemberAddr = netip.MustParseAddrPort("192.0.2.1:7946")
 // rival restarts n with the name of another member, until the returned function is called.
 func (c *Cluster) rival(n, of *Node, leaves bool) (over func()) {
 	own := newNode(n.i, &c.options).Name
-	if !n.up || n.leaving || n.Name != own || n.cluster != of.cluster {
+	if !n.stays() || n.Name != own || n.cluster != of.cluster {
 		return nil
 	}
 	c.crash(n)

@@ -57,6 +57,12 @@ func newNode(i int, o *Options) *Node {
 
 func (n *Node) String() string { return "n" + strconv.Itoa(n.i) }
 
+// stays reports whether the process of n runs, and has not begun to leave.
+func (n *Node) stays() bool { return n.up && !n.leaving }
+
+// runsAt reports whether a process of n listens at that address.
+func (n *Node) runsAt(addr netip.AddrPort) bool { return n.up && n.addr() == addr }
+
 // resume must be called before the core of n runs in a cluster with Options.Borrowed.
 func (n *Node) resume() {
 	if n.loan != nil {
@@ -69,7 +75,8 @@ func (c *Cluster) start(n *Node) {
 	p := swim.LAN()
 	p.Name = n.Name
 	// The delegate version shows which cluster a member belongs to.
-	p.DelegateMax, p.DelegateVersion = uint8(c.options.Clusters-1), uint8(n.cluster)
+	p.DelegateMax = uint8(c.options.Clusters - 1)
+	p.DelegateVersion = uint8(n.cluster)
 	if c.options.Params != nil {
 		c.options.Params(&p)
 	}
@@ -77,16 +84,20 @@ func (c *Cluster) start(n *Node) {
 	c.Net.SetPort(n.i, simnet.Plain)
 	n.life++
 	n.began = c.Net.Now()
-	n.up, n.leaving, n.mute = true, false, false
+	n.up = true
+	n.leaving = false
+	n.mute = false
 	n.loan = nil
 	if !c.options.Borrowed {
 		n.joined = make([]bool, len(c.Nodes))
 	}
 	if c.options.Check {
-		n.views, n.roster = make([]view, len(c.Nodes)), swim.Roster{}
+		n.views = make([]view, len(c.Nodes))
+		n.roster = swim.Roster{}
 	}
 	n.timesSent, n.largest = map[string]sentUpdate{}, 1
-	n.Params, n.Core = p, core.New(p, simnet.NewRand(c.options.Seed, uint64(n.i)<<20|uint64(n.life)))
+	n.Params = p
+	n.Core = core.New(p, simnet.NewRand(c.options.Seed, uint64(n.i)<<20|uint64(n.life)))
 	n.Core.CountPings()
 	n.Core.Reconciler().SetClusterID(simnet.NewRand(c.options.Seed, 5<<60|uint64(n.i)<<20|uint64(n.life)).Uint64())
 	n.Core.Start(c.now(n), &swim.Node{
@@ -146,7 +157,8 @@ func (c *Cluster) recycle(n *Node) {
 	for _, other := range c.Nodes {
 		if !other.up && other != n {
 			c.hosts[n.host], c.hosts[other.host] = other, n
-			n.host, n.port, other.host, other.port = other.host, other.port, n.host, n.port
+			n.host, other.host = other.host, n.host
+			n.port, other.port = other.port, n.port
 			return
 		}
 	}
@@ -158,7 +170,8 @@ const leaveTimeout = 5 * time.Second
 // leave lets n leave the cluster. Then its process ends.
 func (c *Cluster) leave(n *Node) {
 	n.leaving = true
-	wait, life := n.Core.Leave(c.now(n)), n.life
+	wait := n.Core.Leave(c.now(n))
+	life := n.life
 	stop := func() {
 		if n.up && n.life == life {
 			c.shutDown(n)

@@ -43,7 +43,8 @@ func (c *Cluster) sendDatagram(n *Node, d *swim.Datagram, msgs [][]byte) bool {
 	if d.Checksum {
 		wire.PutChecksum(frame)
 	}
-	c.frame, c.framed = frame, c.framed+len(frame)
+	c.frame = frame
+	c.framed += len(frame)
 	if len(frame) > packetSize && len(msgs) > 1 {
 		c.broken(n, "packet of %d bytes", len(frame))
 	}

@@ -118,36 +118,47 @@ func randomFault(rng *rand.Rand, c *Case) Fault {
 			f.Word = "goodbye"
 		}
 	case "forge", "lie":
-		f.Share, f.Lasts = float64(1+rng.IntN(20)), until(time.Minute)
+		f.Share = float64(1 + rng.IntN(20))
+		f.Lasts = until(time.Minute)
 	case "pause":
 		f.Lasts = until(40 * time.Second)
 		if rng.IntN(2) == 0 {
 			f.Word = "stopped"
 		}
 	case "slow":
-		f.By, f.Lasts = time.Duration(rng.IntN(4000))*time.Millisecond, until(time.Minute)
+		f.By = time.Duration(rng.IntN(4000)) * time.Millisecond
+		f.Lasts = until(time.Minute)
 	case "clock":
 		f.By = time.Duration(rng.IntN(60000)-20000) * time.Millisecond
 	case "reset":
 		f.Share = float64(1+rng.IntN(2)) / 2
 	case "reject":
-		f.Share, f.Lasts = float64(rng.IntN(3))/2, until(20*time.Second)
+		f.Share = float64(rng.IntN(3)) / 2
+		f.Lasts = until(20 * time.Second)
 	case "firewall":
-		f.Share, f.Lasts, f.Word = float64(1+rng.IntN(2))/2, until(5*time.Second), []string{"", "unseen"}[rng.IntN(2)]
+		f.Share = float64(1+rng.IntN(2)) / 2
+		f.Lasts = until(5 * time.Second)
+		f.Word = []string{"", "unseen"}[rng.IntN(2)]
 	case "mute", "backlog", "proxy":
 		f.Lasts = until(20 * time.Second)
 	case "starve":
-		f.Share, f.Lasts = float64(200+rng.IntN(5000)), until(time.Minute)
+		f.Share = float64(200 + rng.IntN(5000))
+		f.Lasts = until(time.Minute)
 	case "cut", "partition", "watch", "report":
 		f.Lasts = until(time.Minute)
 	case "lossy":
-		f.Share, f.Lasts, f.Word = float64(20+rng.IntN(81))/100, until(time.Minute), []string{"", "in", "out", "udp"}[rng.IntN(4)]
+		f.Share = float64(20+rng.IntN(81)) / 100
+		f.Lasts = until(time.Minute)
+		f.Word = []string{"", "in", "out", "udp"}[rng.IntN(4)]
 	case "loss":
-		f.Share, f.Lasts = float64(rng.IntN(100))/100, until(30*time.Second)
+		f.Share = float64(rng.IntN(100)) / 100
+		f.Lasts = until(30 * time.Second)
 	case "duplicate", "reorder":
-		f.Share, f.Lasts = float64(rng.IntN(100))/100, until(time.Minute)
+		f.Share = float64(rng.IntN(100)) / 100
+		f.Lasts = until(time.Minute)
 	case "latency":
-		f.By, f.Lasts = time.Duration(rng.IntN(2000))*time.Millisecond, until(30*time.Second)
+		f.By = time.Duration(rng.IntN(2000)) * time.Millisecond
+		f.Lasts = until(30 * time.Second)
 	case "accuse":
 		if rng.IntN(2) == 0 {
 			f.Word = "dead"

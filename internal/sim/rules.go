@@ -31,40 +31,22 @@ func (c *Cluster) checkNode(n *Node) {
 		c.fail(n, first.Rule, err)
 	}
 	n.steps++
-	limit, members, listed := n.transmitLimit(), 0, 0
+	limit := n.transmitLimit()
+	members, listed := 0, 0
 	for m := range n.Core.Members {
 		if c.merged(n, m.Record) {
 			return
 		}
-		other, addr := c.named(n, m.Name), addrPort(&m.Node)
-		v := &n.views[other.i]
-		if v.step != 0 && v.step == n.steps-1 { // n has not forgotten it meanwhile
-			if v.addr == addr && m.Incarnation < v.incarnation {
-				c.broken(n, "incarnation of %s fell from %d to %d", m.Name, v.incarnation, m.Incarnation)
-			}
-			if v.addr != addr && !v.gone && c.Net.Now() > c.quiet && other.up && other.addr() == v.addr {
-				c.broken(n, "%s moved from %v, where it is, to %v", m.Name, v.addr, addr)
-			}
-		}
-		v.step, v.incarnation, v.addr, v.gone = n.steps, m.Incarnation, addr, m.Gone()
-		if n.joined[other.i] != m.Shown {
-			c.broken(n, "%s is %s but the last event said joined=%v", m.Name, m.State, n.joined[other.i])
-		}
-		place := m.Place()
-		inRoster := 0 < place && place <= len(n.roster.Nodes) && n.roster.Nodes[place-1] == &m.Node
-		if place > 0 && !inRoster {
-			c.broken(n, "%s is not where it believes to be listed", m.Name)
-		}
-		if place > 0 {
-			listed++
-		}
-		if (place > 0) != m.Shown {
-			c.broken(n, "the record of %s is not what is listed", m.Name)
-		}
+		other := c.named(n, m.Name)
+		c.checkChange(n, other, m)
+		c.checkShown(n, other, m)
 		if _, transmits := m.Update(); transmits >= limit {
 			c.broken(n, "news about %s stays queued after %d of %d transmissions", m.Name, transmits, limit)
 		}
 		members++
+		if m.Place() > 0 {
+			listed++
+		}
 	}
 	if listed != len(n.roster.Nodes) {
 		c.broken(n, "%d of %d listed records are current", listed, len(n.roster.Nodes))
@@ -73,6 +55,39 @@ func (c *Cluster) checkNode(n *Node) {
 		c.broken(n, "%d members in a cluster of %d", members, len(c.Nodes))
 	}
 	c.forgetSent(n)
+}
+
+// checkChange compares m, which is what n believes about other, with its view after the step
+// before. Then it renews that view.
+func (c *Cluster) checkChange(n, other *Node, m core.Member) {
+	addr := addrPort(&m.Node)
+	v := &n.views[other.i]
+	if v.step != 0 && v.step == n.steps-1 { // n has not forgotten it meanwhile
+		if v.addr == addr && m.Incarnation < v.incarnation {
+			c.broken(n, "incarnation of %s fell from %d to %d", m.Name, v.incarnation, m.Incarnation)
+		}
+		movedAlive := v.addr != addr && !v.gone
+		if movedAlive && c.Net.Now() > c.quiet && other.runsAt(v.addr) {
+			c.broken(n, "%s moved from %v, where it is, to %v", m.Name, v.addr, addr)
+		}
+	}
+	*v = view{step: n.steps, incarnation: m.Incarnation, addr: addr, gone: m.Gone()}
+}
+
+// checkShown checks that the events and the roster of n agree with m, which is what n believes
+// about other.
+func (c *Cluster) checkShown(n, other *Node, m core.Member) {
+	if n.joined[other.i] != m.Shown {
+		c.broken(n, "%s is %s but the last event said joined=%v", m.Name, m.State, n.joined[other.i])
+	}
+	place := m.Place()
+	inRoster := 0 < place && place <= len(n.roster.Nodes) && n.roster.Nodes[place-1] == &m.Node
+	if place > 0 && !inRoster {
+		c.broken(n, "%s is not where it believes to be listed", m.Name)
+	}
+	if (place > 0) != m.Shown {
+		c.broken(n, "the record of %s is not what is listed", m.Name)
+	}
 }
 
 // merged reports whether a member of n's list is from another cluster, which breaks a rule.
@@ -108,42 +123,58 @@ type sentUpdate struct {
 // sender when it has found a lost member, refutes or leaves. Questions do not count either, nor do the verdicts at
 // the beginning of the acks that answer them, nor what a node passes on to the next member.
 func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
-	if len(msgs) == 2 && wire.Type(msgs[1][0]) == wire.TypePing {
-		return // a question
+	if n.isExempt(d, msgs) {
+		return
 	}
-	if first := wire.Type(msgs[0][0]); (first == wire.TypeSuspect || first == wire.TypeDead) && !d.Gossip && d.Room == 0 {
-		return // passed on
-	}
-	directRecords := wire.Type(msgs[0][0]) == wire.TypeAlive && !d.Gossip && d.Room == 0
-	if to := n.Core.Member(d.To.Name); directRecords && to.Record != nil && to.State == swim.Left {
-		return // newcomers, introduced to a member that leaves
-	}
+	first := wire.Type(msgs[0][0])
+	inAck := first == wire.TypeAck
+	toldDirectly := len(msgs) == 1 && !d.Gossip
 	for i, msg := range msgs {
 		msg = longForm(msg)
 		about, err := subject(msg)
 		if err != nil {
 			c.broken(n, "sends an unreadable message: %v", err)
 		}
-		isLeave := about == n.Name && n.leaving && wire.Type(msgs[0][0]) == wire.TypePing
-		inAck := wire.Type(msgs[0][0]) == wire.TypeAck
-		refutes := inAck && about == n.Name && d.Room == 0
-		verdict := inAck && i <= 2 && wire.Type(msg[0]) == wire.TypeDead
-		answer := refutes || verdict
-		toldDirectly := len(msgs) == 1 && !d.Gossip
-		if about == "" || about == d.To.Name || isLeave || answer || toldDirectly {
+		if about == "" || about == d.To.Name || toldDirectly {
 			continue
 		}
-		s := n.timesSent[string(msg)]
-		s.about = about
-		s.times++
-		n.timesSent[string(msg)] = s
-		limit, m := n.transmitLimit(), n.Core.Member(about)
-		if number, transmits := m.Update(); s.number != number && c.isQueuedUpdate(m, string(msg)) {
-			limit += transmits // in this step it was sent for the last time, and queued again
+		isLeave := about == n.Name && n.leaving && first == wire.TypePing
+		refutes := inAck && about == n.Name && d.Room == 0
+		verdict := inAck && i <= 2 && wire.Type(msg[0]) == wire.TypeDead
+		if !isLeave && !refutes && !verdict {
+			c.countSent(n, about, msg)
 		}
-		if s.times > limit {
-			c.broken(n, "sends %q the %d. time of %d", messageText(msg), s.times, limit)
-		}
+	}
+}
+
+// isExempt reports whether no message of a datagram from n counts for checkDatagram.
+func (n *Node) isExempt(d *swim.Datagram, msgs [][]byte) bool {
+	if len(msgs) == 2 && wire.Type(msgs[1][0]) == wire.TypePing {
+		return true // a question
+	}
+	first := wire.Type(msgs[0][0])
+	direct := !d.Gossip && d.Room == 0
+	if direct && (first == wire.TypeSuspect || first == wire.TypeDead) {
+		return true // passed on
+	}
+	to := n.Core.Member(d.To.Name)
+	toLeaver := to.Record != nil && to.State == swim.Left
+	return direct && first == wire.TypeAlive && toLeaver // newcomers, introduced to a member that leaves
+}
+
+// countSent counts a transmission of msg, which is an update about that member, against the limit.
+func (c *Cluster) countSent(n *Node, about string, msg []byte) {
+	s := n.timesSent[string(msg)]
+	s.about = about
+	s.times++
+	n.timesSent[string(msg)] = s
+	limit := n.transmitLimit()
+	m := n.Core.Member(about)
+	if number, transmits := m.Update(); s.number != number && c.isQueuedUpdate(m, string(msg)) {
+		limit += transmits // in this step it was sent for the last time, and queued again
+	}
+	if s.times > limit {
+		c.broken(n, "sends %q the %d. time of %d", messageText(msg), s.times, limit)
 	}
 }
 
@@ -222,7 +253,9 @@ func (c *Cluster) checkDeath(run *Case, n, other *Node, reported *swim.Record) {
 	now := c.Net.Now()
 	calm := run.CalmSince(now, harmless, n.i, other.i)
 	old := calm > 0 && now-calm <= oldUpdateTime(&n.Params, len(c.Nodes))
-	if old || now-max(n.began, other.began) <= joinTime || other.Name != reported.Name || other.addr() != addrPort(&reported.Node) {
+	justStarted := now-max(n.began, other.began) <= joinTime
+	isAboutOther := other.Name == reported.Name && other.addr() == addrPort(&reported.Node)
+	if old || justStarted || !isAboutOther {
 		return
 	}
 	if known := other.Core.Member(n.Core.Self().Name); known.Record == nil || addrPort(&known.Node) != n.addr() {

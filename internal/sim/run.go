@@ -52,7 +52,9 @@ func (c *Case) Run(trace *Trace) (r Result) {
 	if cluster.err != nil {
 		r.Rule, r.Err = cluster.rule, cluster.err
 	}
-	r.Events, r.Lasted, r.Hash = cluster.Net.Stats().Events, cluster.Net.Now(), trace.hash
+	r.Events = cluster.Net.Stats().Events
+	r.Lasted = cluster.Net.Now()
+	r.Hash = trace.hash
 	return r
 }
 
@@ -83,7 +85,8 @@ func (c *Case) settle(cluster *Cluster, p *swim.Params, r *Result) (rule string,
 	}
 
 	// Below, each component joins the first one of its cluster.
-	components, first := cluster.components(), map[int]*Node{}
+	components := cluster.components()
+	first := map[int]*Node{}
 	var apart []*Node
 	for _, nodes := range components {
 		if n := nodes[0]; first[n.cluster] == nil {

@@ -38,7 +38,8 @@ func (s *Search) Run(workers int) {
 
 // try runs the case of a seed.
 func (s *Search) try(seed uint64) {
-	c, trace := RandomCase(seed), new(Trace)
+	c := RandomCase(seed)
+	trace := new(Trace)
 	if s.OnTrace != nil {
 		trace.Keep = 1 << 20
 	}
@@ -49,7 +50,8 @@ func (s *Search) try(seed uint64) {
 	twice := seed%twiceEvery == 0
 	if twice && r.Err == nil {
 		if again := c.Run(nil); again.Hash != r.Hash || again.Events != r.Events {
-			r.Rule, r.Err = "twice", fmt.Errorf("two runs differ: traces %x and %x, %d and %d events", r.Hash, again.Hash, r.Events, again.Events)
+			r.Rule = "twice"
+			r.Err = fmt.Errorf("two runs differ: traces %x and %x, %d and %d events", r.Hash, again.Hash, r.Events, again.Events)
 		}
 	}
 	if r.Rule == ruleNamesake {

@@ -53,7 +53,8 @@ func (t *Trace) event(c *Cluster, ev simnet.Event) {
 	if t.Keep == 0 || ev.Kind == simnet.Mark || ev.Kind == simnet.Wake {
 		return
 	}
-	name, from := c.Nodes[ev.Node].String(), c.Nodes[ev.From]
+	name := c.Nodes[ev.Node].String()
+	from := c.Nodes[ev.From]
 	switch ev.Kind {
 	case simnet.Packet:
 		t.add(c, name, "<- %s: %s", from, packetText(ev.Payload))

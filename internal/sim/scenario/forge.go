@@ -22,7 +22,8 @@ func Forge(rng *rand.Rand, victim wire.Alive, from string, forger netip.AddrPort
 		dead.From = victim.Node
 		return dead.Append(nil)
 	case 3:
-		victim.Addr, victim.Port = forger.Addr().AsSlice(), forger.Port()
+		victim.Addr = forger.Addr().AsSlice()
+		victim.Port = forger.Port()
 		return victim.Append(nil)
 	case 4:
 		victim.Meta = []byte("forged")

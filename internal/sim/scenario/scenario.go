@@ -146,7 +146,8 @@ func (l *Language) set(c *Case, name, v string) (err error) {
 		if check == nil {
 			return errors.New("unknown setting")
 		}
-		c.Settings[name], err = v, check(v)
+		c.Settings[name] = v
+		err = check(v)
 	}
 	return err
 }
@@ -204,7 +205,8 @@ func (c *Case) Minimise(fails func(*Case) bool) *Case {
 	best := *c
 	try := func(change func(c *Case)) bool {
 		c := best
-		c.Faults, c.Settings = slices.Clone(best.Faults), maps.Clone(best.Settings)
+		c.Faults = slices.Clone(best.Faults)
+		c.Settings = maps.Clone(best.Settings)
 		change(&c)
 		if !fails(&c) {
 			return false

@@ -26,7 +26,8 @@ func SeedsFor(seed uint64, minutes float64, runs, usual uint64) *Seeds {
 	s := &Seeds{First: max(seed, 1), Most: usual}
 	switch {
 	case minutes > 0:
-		s.Most, s.Until = 0, time.Now().Add(time.Duration(minutes*float64(time.Minute)))
+		s.Most = 0
+		s.Until = time.Now().Add(time.Duration(minutes * float64(time.Minute)))
 	case seed != 0:
 		s.Most = 1
 	}

@@ -24,7 +24,8 @@ func (n *Network) Crash(node int) {
 // address it does not.
 func (n *Network) Restart(node int, newAddress bool) {
 	nd := &n.nodes[node]
-	nd.down, nd.clock = false, n.now+nd.skew
+	nd.down = false
+	nd.clock = n.now + nd.skew
 	if newAddress {
 		nd.address++
 	}
@@ -91,7 +92,8 @@ func (n *Network) Resume(node int) {
 // Slow makes the node read every packet with delay d, in order. The zero Delay ends this.
 func (n *Network) Slow(node int, d Delay) {
 	nd := &n.nodes[node]
-	nd.slow, nd.slowing = d, d != Delay{}
+	nd.slow = d
+	nd.slowing = d != Delay{}
 }
 
 // JumpClock moves the node's clock. A clock that is moved back stands still until it has

@@ -101,7 +101,9 @@ func (l *Link) addLoss(share float64, onlyPackets bool) {
 }
 
 func (n *Network) linkOf(from, to int32) Link {
-	l, sender, receiver := n.plainLink(from, to), &n.nodes[from].loss, &n.nodes[to].loss
+	l := n.plainLink(from, to)
+	sender := &n.nodes[from].loss
+	receiver := &n.nodes[to].loss
 	l.addLoss(sender.Out, sender.OnlyPackets)
 	l.addLoss(receiver.In, receiver.OnlyPackets)
 	return l
@@ -178,7 +180,8 @@ func (n *Network) severed(from, to int32) bool {
 // packet that would wait longer than backlog is lost.
 func (n *Network) SetBandwidth(node int, bytesPerSecond float64, backlog time.Duration) {
 	nd := &n.nodes[node]
-	nd.bandwidth, nd.backlog = bytesPerSecond, int64(backlog)
+	nd.bandwidth = bytesPerSecond
+	nd.backlog = int64(backlog)
 }
 
 // serialize returns when a packet of size bytes that the node sends now has left the

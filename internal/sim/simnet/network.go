@@ -176,7 +176,10 @@ func (n *Network) Send(from, to int, payload []byte) {
 		return
 	}
 	b := &n.queue.bodies[slot]
-	b.kind, b.node, b.from, b.address = Packet, int32(to), int32(from), n.nodes[to].address
+	b.kind = Packet
+	b.node = int32(to)
+	b.from = int32(from)
+	b.address = n.nodes[to].address
 	b.payload = append(b.payload, payload...)
 	if nd.paused {
 		nd.outbox = append(nd.outbox, slot)
@@ -195,7 +198,8 @@ func (n *Network) transmit(slot int32) {
 		return
 	}
 	link := n.linkOf(b.from, b.node)
-	if n.severed(b.from, b.node) || link.NoPackets || n.loses(link.Loss) || n.loses(link.packetLoss) {
+	blocked := n.severed(b.from, b.node) || link.NoPackets
+	if blocked || n.loses(link.Loss) || n.loses(link.packetLoss) {
 		n.stats.Lost++
 		n.queue.release(slot)
 		return
@@ -248,7 +252,9 @@ func (n *Network) queueWake(node int32) {
 		return
 	}
 	b := &n.queue.bodies[slot]
-	b.kind, b.node, b.deadline = Wake, node, nd.wake
+	b.kind = Wake
+	b.node = node
+	b.deadline = nd.wake
 	nd.wakeQueued = nd.wake
 	n.queue.push(nd.wake, slot)
 }
@@ -257,7 +263,9 @@ func (n *Network) queueWake(node int32) {
 func (n *Network) At(t time.Duration, id uint64) {
 	if slot, ok := n.queue.take(); ok {
 		b := &n.queue.bodies[slot]
-		b.kind, b.node, b.id = Mark, -1, id
+		b.kind = Mark
+		b.node = -1
+		b.id = id
 		n.queue.push(max(int64(t), n.now), slot)
 	}
 }
@@ -298,7 +306,8 @@ func (n *Network) arrive(slot int32) (happens, keep bool) {
 		return n.arriveFailure(slot)
 	}
 	nd := &n.nodes[b.node]
-	if b.kind == Packet && (nd.down || nd.address != b.address || nd.port == Rejects) {
+	nobodyReads := nd.down || nd.address != b.address || nd.port == Rejects
+	if b.kind == Packet && nobodyReads {
 		n.stats.Nobody++
 		return false, false
 	}

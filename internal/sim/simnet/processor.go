@@ -47,7 +47,8 @@ func (n *Network) charge(node int, kind Kind, size int) {
 	if kind == Mark || !n.nodes[node].limited {
 		return
 	}
-	p, cost := &n.processor, streamCost
+	p := &n.processor
+	cost := streamCost
 	switch kind {
 	case Wake:
 		cost = wakeCost
@@ -56,7 +57,8 @@ func (n *Network) charge(node int, kind Kind, size int) {
 	}
 	cost += time.Duration(size) * byteCost
 	if p.free < n.now {
-		p.free, cost = n.now, cost+idleCost
+		p.free = n.now
+		cost += idleCost
 	}
 	p.work += cost
 	p.free += int64(float64(cost) / p.cores)
@@ -75,7 +77,8 @@ func (n *Network) nextSlot() (slot int32, ok bool) {
 			return 0, false
 		}
 		k := n.queue.pop()
-		n.now, slot = k.at, k.slot()
+		n.now = k.at
+		slot = k.slot()
 		if p.cores == 0 {
 			return slot, true
 		}

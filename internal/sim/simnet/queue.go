@@ -68,7 +68,8 @@ func (q *queue) push(at int64, slot int32) {
 	q.count++
 	k := key{at: at, order: q.count<<slotBits | uint64(slot)}
 	q.heap = append(q.heap, k)
-	h, i := q.heap, len(q.heap)-1
+	h := q.heap
+	i := len(q.heap) - 1
 	for i > 0 {
 		parent := (i - 1) / 4
 		if !k.before(h[parent]) {
@@ -83,7 +84,8 @@ func (q *queue) push(at int64, slot int32) {
 // pop removes the earliest event. The queue must not be empty.
 func (q *queue) pop() key {
 	h := q.heap
-	top, last := h[0], len(h)-1
+	top := h[0]
+	last := len(h) - 1
 	k := h[last]
 	h = h[:last]
 	q.heap = h

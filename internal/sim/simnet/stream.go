@@ -66,7 +66,10 @@ func (n *Network) Close(from, to int, id uint64) bool {
 	slot, ok := n.queue.take()
 	if ok {
 		b := &n.queue.bodies[slot]
-		b.kind, b.node, b.from, b.id = Closed, int32(to), int32(from), id
+		b.kind = Closed
+		b.node = int32(to)
+		b.from = int32(from)
+		b.id = id
 		n.queue.push(n.now+lost+link.Latency.draw(n.rng), slot)
 	}
 	return ok
@@ -79,9 +82,16 @@ func (n *Network) message(from, to int, id uint64, size int, opens bool, deadlin
 	if !ok {
 		return
 	}
-	nd, b := &n.nodes[from], &n.queue.bodies[slot]
-	b.kind, b.node, b.from, b.id = Stream, int32(to), int32(from), id
-	b.life, b.size, b.opens, b.deadline = n.nodes[to].life, int32(size), opens, deadline
+	nd := &n.nodes[from]
+	b := &n.queue.bodies[slot]
+	b.kind = Stream
+	b.node = int32(to)
+	b.from = int32(from)
+	b.id = id
+	b.life = n.nodes[to].life
+	b.size = int32(size)
+	b.opens = opens
+	b.deadline = deadline
 	n.countBytes(from, to, size)
 	n.charge(from, Stream, size)
 	nd.load.StreamBytes += uint64(size)
@@ -100,7 +110,8 @@ func (n *Network) message(from, to int, id uint64, size int, opens bool, deadlin
 func (n *Network) carry(slot int32) {
 	b := &n.queue.bodies[slot]
 	size := int(b.size)
-	there, back := n.linkOf(b.from, b.node), n.linkOf(b.node, b.from)
+	there := n.linkOf(b.from, b.node)
+	back := n.linkOf(b.node, b.from)
 	at, ok := n.serialize(b.from, size)
 	if !ok || n.severed(b.from, b.node) || n.severed(b.node, b.from) {
 		n.queue.release(slot) // the opener gets StreamFailed at the deadline
@@ -183,8 +194,13 @@ func (n *Network) listening(b *body) bool {
 // fail schedules a StreamFailed event. The event does not happen if the response arrives first.
 func (n *Network) fail(id uint64, at int64, refused bool) {
 	if slot, ok := n.queue.take(); ok {
-		end, b := n.open[id], &n.queue.bodies[slot]
-		b.kind, b.node, b.from, b.id, b.refused = StreamFailed, end.opener, end.listener, id, refused
+		end := n.open[id]
+		b := &n.queue.bodies[slot]
+		b.kind = StreamFailed
+		b.node = end.opener
+		b.from = end.listener
+		b.id = id
+		b.refused = refused
 		n.queue.push(at, slot)
 	}
 }
