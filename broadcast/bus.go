@@ -96,7 +96,9 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 	}
 	name := list.LocalNode().Name
 	b.mu.Lock()
-	b.list, b.core.own.name, b.core.room = list, name, roomFor(conf)
+	b.list = list
+	b.core.own.name = name
+	b.core.room = roomFor(conf)
 	b.mu.Unlock()
 	_, events := list.Subscribe(context.Background())
 	layer.Of(list).Meter.HasBus.Store(true)

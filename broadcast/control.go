@@ -97,7 +97,8 @@ func decodeControl(r *record) (c control, ok bool) {
 		return c, true
 	}
 	flags := in.number()
-	c.overTCP, c.queued = flags&1 != 0, flags>>1
+	c.overTCP = flags&1 != 0
+	c.queued = flags >> 1
 	c.uptime = in.duration()
 	c.from = in.number()
 	c.to = in.number()

@@ -24,7 +24,10 @@ type greeting struct {
 // greet tells a member that has joined which message was the last: see numbering.
 func (c *core) greet(now time.Time, n *memberlist.Node) {
 	if p := c.peerNamed(n.Name); p != nil { // a new process may differ from the last one in having this package
-		p.hasPackage, p.tookDigest, p.unanswered, p.due = false, false, 0, now
+		p.hasPackage = false
+		p.tookDigest = false
+		p.unanswered = 0
+		p.due = now
 	}
 	if c.own.last > 0 && n.Name != c.own.name {
 		c.sendGreeting(now, greeting{to: n, mark: c.own.greeting(now), copies: greetingCopies})

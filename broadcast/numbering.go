@@ -29,7 +29,9 @@ func (n *numbering) next(now time.Time, kind, hops uint8) *record {
 func (n *numbering) message(now time.Time, payload []byte) *record {
 	r := n.next(now, kindMessage, maxHops)
 	r.payload = payload
-	n.last, n.lastSent, n.marks = r.number, now, 0
+	n.last = r.number
+	n.lastSent = now
+	n.marks = 0
 	return r
 }
 

@@ -55,7 +55,8 @@ func (r *record) size() int { return recordOverhead + len(r.name) + len(r.payloa
 
 // clone returns a copy that borrows nothing.
 func (r record) clone() *record {
-	r.payload, r.extension = bytes.Clone(r.payload), bytes.Clone(r.extension)
+	r.payload = bytes.Clone(r.payload)
+	r.extension = bytes.Clone(r.extension)
 	return &r
 }
 
@@ -106,7 +107,9 @@ func decode(now time.Time, b []byte) (r record, rest []byte, ok bool) {
 	if len(body) < fixed || len(body) > maxPacket {
 		return record{}, nil, false
 	}
-	r.kind, r.hops, r.session = body[0], body[1], binary.BigEndian.Uint64(body[2:])
+	r.kind = body[0]
+	r.hops = body[1]
+	r.session = binary.BigEndian.Uint64(body[2:])
 	in := reader{b: body[fixed:]}
 	r.number = in.number()
 	r.previous = in.number()
@@ -120,7 +123,8 @@ func decode(now time.Time, b []byte) (r record, rest []byte, ok bool) {
 		r.previousAge = max(0, r.previousAge-age)
 	}
 	r.extension = in.b
-	return r, packet.b, !in.short && r.name != "" && r.previous < r.number && r.number <= math.MaxInt64
+	numbersAreValid := r.previous < r.number && r.number <= math.MaxInt64
+	return r, packet.b, !in.short && r.name != "" && numbersAreValid
 }
 
 // reader returns zero values once its bytes have run short.

@@ -103,7 +103,8 @@ func (c *core) handleRequest(now time.Time, request *control) {
 func packAnswer(now time.Time, records []*record, room int) (packets [][]byte) {
 	for len(records) > 0 && len(packets) < maxAnswer {
 		packet, n := pack(now, records, room)
-		packets, records = append(packets, packet), records[n:]
+		packets = append(packets, packet)
+		records = records[n:]
 	}
 	return packets
 }

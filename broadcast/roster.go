@@ -49,7 +49,8 @@ type target struct {
 func (r *roster) update(now time.Time, self string, listed, running []*memberlist.Node) {
 	r.prune(now)
 	before := r.running
-	r.changed, r.listed = now, newOrder(listed)
+	r.changed = now
+	r.listed = newOrder(listed)
 	r.running = make(map[string]*memberlist.Node, len(running))
 	for _, n := range running {
 		r.running[n.Name] = n
