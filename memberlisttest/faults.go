@@ -98,7 +98,8 @@ func (t *topology) cut(from, to string) bool {
 
 // streamBlocked reports whether no bytes of streams can pass in this direction.
 func (t *topology) streamBlocked(from, to string) bool {
-	return t.isPaused(from) || t.isPaused(to) || t.cut(from, to) || t.on(from, to).BlockStreams
+	paused := t.isPaused(from) || t.isPaused(to)
+	return paused || t.cut(from, to) || t.on(from, to).BlockStreams
 }
 
 func (t *topology) isPaused(name string) bool {

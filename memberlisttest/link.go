@@ -147,7 +147,8 @@ type flight []parcel
 func (f flight) Len() int      { return len(f) }
 func (f flight) Swap(i, j int) { f[i], f[j] = f[j], f[i] }
 func (f flight) Less(i, j int) bool {
-	a, b := &f[i], &f[j]
+	a := &f[i]
+	b := &f[j]
 	switch {
 	case !a.due.Equal(b.due):
 		return a.due.Before(b.due)

@@ -204,7 +204,9 @@ func (c *conn) close(now time.Time) {
 	c.network.forget(c)
 	c.out.send(now, segment{end: true})
 	c.in.dead = true
-	c.in.waiting, c.in.flight, c.in.arrived = 0, nil, bytes.Buffer{}
+	c.in.waiting = 0
+	c.in.flight = nil
+	c.in.arrived = bytes.Buffer{}
 	c.in.changed.signal()
 	c.out.changed.signal()
 }

@@ -334,7 +334,8 @@ func (r *transportRun) buffers() error {
 			clear(p.Buf) // as if it were decrypted
 			clear(msg)
 		}
-		packets, want = append(packets, p), append(want, msg)
+		packets = append(packets, p)
+		want = append(want, msg)
 	}
 	for i, p := range packets {
 		if !bytes.Equal(p.Buf, want[i]) {
@@ -461,7 +462,8 @@ func (r *transportRun) stream(a, b *peer) (near, far net.Conn, err error) {
 			if err != nil {
 				return nil, nil, fmt.Errorf("dialing a peer: %w", err)
 			}
-			near, dialing = <-dialed, nil
+			near = <-dialed
+			dialing = nil
 		case far = <-b.StreamCh():
 			if far == nil {
 				return nil, nil, errors.New("StreamCh is closed or delivered nil")
@@ -513,7 +515,8 @@ func (r *transportRun) streams() error {
 // ends with the stream.
 func (r *transportRun) exchange(near, far net.Conn) error {
 	defer near.Close()
-	question, answer := payload(100_000), payload(300_000)
+	question := payload(100_000)
+	answer := payload(300_000)
 	answering := r.async(func() error {
 		defer far.Close()
 		got := make([]byte, len(question))
@@ -631,7 +634,8 @@ func (r *transportRun) shutdown() error {
 	if _, err := r.deliver(b, a, payload(100)); err != nil {
 		return err
 	}
-	early, afterwards := make([]byte, 100), payload(100)
+	early := make([]byte, 100)
+	afterwards := payload(100)
 	var enough, isDown atomic.Bool
 	defer enough.Store(true)
 	var writing []<-chan error
@@ -687,13 +691,17 @@ func (p *peer) receives(b []byte, limit time.Duration) bool {
 	}
 }
 
+// timeToAgree returns how long the members of a cluster may take to see each other.
+func (r *transportRun) timeToAgree() time.Duration { return 3 * r.patience }
+
 func (r *transportRun) cluster() error {
 	messages := make(chan string, 100)
 	var members []*memberlist.Memberlist
 	for i := range 3 {
 		name := string(rune('a' + i))
 		c := memberlist.DefaultLANConfig()
-		c.Name, c.Transport = name, r.create(r.t, name)
+		c.Name = name
+		c.Transport = r.create(r.t, name)
 		c.ProbeInterval, c.ProbeTimeout = 500*time.Millisecond, mostDelay
 		c.Delegate = receiver{messages: messages}
 		c.Logger = log.New(r.t.Output(), name+" ", log.Lmicroseconds)
@@ -711,7 +719,7 @@ func (r *transportRun) cluster() error {
 	}
 	// all waits until each of the first n members sees n members.
 	all := func(n int) error {
-		for end := time.Now().Add(3 * r.patience); ; time.Sleep(10 * time.Millisecond) {
+		for end := time.Now().Add(r.timeToAgree()); ; time.Sleep(10 * time.Millisecond) {
 			agree := true
 			for _, m := range members[:n] {
 				agree = agree && m.NumMembers() == n
@@ -720,7 +728,7 @@ func (r *transportRun) cluster() error {
 				return nil
 			}
 			if time.Now().After(end) {
-				return fmt.Errorf("after %v %d members do not see each other and nobody else", 3*r.patience, n)
+				return fmt.Errorf("after %v %d members do not see each other and nobody else", r.timeToAgree(), n)
 			}
 		}
 	}

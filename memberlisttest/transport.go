@@ -180,7 +180,9 @@ func (t *Transport) shut(now time.Time) {
 	for _, p := range t.outbox {
 		p.link.stats.Dropped.Sender++
 	}
-	t.flight, t.inbox, t.outbox = nil, nil, nil
+	t.flight = nil
+	t.inbox = nil
+	t.outbox = nil
 	for _, c := range slices.Clone(n.conns) {
 		if c.owner == t {
 			c.close(now)
