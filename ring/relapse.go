@@ -40,7 +40,8 @@ func (old suspicions) after(now time.Time, members []*memberlist.Node) suspicion
 	next := suspicions{}
 	for _, m := range members {
 		s, known := old[m.Name]
-		wasSuspect, hasRefuted := known && s.expires.IsZero(), now.Before(s.expires)
+		wasSuspect := known && s.expires.IsZero()
+		hasRefuted := now.Before(s.expires)
 		switch {
 		case isSuspect(m) && !wasSuspect:
 			if !hasRefuted {
