@@ -47,7 +47,8 @@ func withName(item usertext.Item) string {
 	const longest = 512
 	word, _, _ := strings.Cut(item.Tail[:min(len(item.Tail), longest)], " ")
 	name, _, hasName := strings.Cut(word, "/")
-	if !hasName || !strings.HasPrefix(name, item.Text+",") || strings.ContainsAny(name, ".:\t") || check(word) != nil {
+	hasComma := hasName && strings.HasPrefix(name, item.Text+",")
+	if !hasComma || strings.ContainsAny(name, ".:\t") || check(word) != nil {
 		return "" // with a dot or a colon, the text before the comma is rather an address
 	}
 	return word
