@@ -20,11 +20,6 @@ type Alert struct {
 	Finding
 }
 
-const (
-	raiseAfter = 15 * time.Second
-	clearAfter = time.Minute
-)
-
 type alert struct {
 	Finding
 	first, last time.Time // when Judge has found it

@@ -22,25 +22,6 @@ import (
 //	score = misfit of its probes + misfit of the others - ln(candidates of that kind) - caution
 //
 // The candidate with the best score above 0 is reported. Then its probes are removed, and the search begins again.
-const (
-	// window is how many ProbeIntervals of probes count. In that time each member makes and gets 60 probes.
-	window = 60
-
-	// With fewer than fewMembers the window is longer, so that there are enough other probes to compare with.
-	fewMembers = 16
-
-	// caution keeps a healthy cluster without findings for days, although Judge runs every few seconds. Half of it is enough
-	// for a fault that has been found before, because a mild fault would otherwise appear and disappear.
-	caution = 12
-
-	// A candidate needs fewestBad bad probes. They must also stand out against the share lowestBase, which any
-	// network may lose.
-	fewestBad  = 3
-	lowestBase = 0.002
-
-	// networkBase is the share of round trips that a whole network may lose without a finding. It is about 4 % of the packets.
-	networkBase = 0.08
-)
 
 // observed is a probe with both of its ends.
 type observed struct {
@@ -52,7 +33,7 @@ type observed struct {
 // evidence returns the probes of the last window of each log. They are bad if their first ping was lost.
 // Probes from before a member's return are left out.
 func (m *Map) evidence(now time.Time) (probes []observed) {
-	length := max(window*m.o.Interval, 20*time.Second) * time.Duration(max(1, fewMembers/max(2, len(m.roster))))
+	length := max(window*m.o.Interval, shortestWindow) * time.Duration(max(1, fewMembers/max(2, len(m.roster))))
 	cutoff := make([]tick, len(m.sources)) // only later probes from and to each member count
 	for i, s := range m.sources {
 		cutoff[i] = m.tick(s.Since)
@@ -62,7 +43,7 @@ func (m *Map) evidence(now time.Time) (probes []observed) {
 		case memberlist.StateLeft:
 			cutoff[i] = math.MaxInt32
 		default:
-			cutoff[i] += ticks(2 * m.o.Interval) // a probe is logged at its end
+			cutoff[i] += ticks(usualProbe * m.o.Interval)
 		}
 	}
 	m.each(m.tick(now.Add(-length-m.period())), m.tick(now), func(prober, target *source, p *probe) {
@@ -185,7 +166,7 @@ func (m *Map) likeliest(probes []observed) (best Finding, ok bool) {
 			return
 		}
 		score := min(t.misfit(q)+others.misfit(q), t.excess(lowestBase)) - math.Log(float64(candidates)) - caution
-		if -caution/2 < score && score <= 0 && m.alerts[f.id()] != nil {
+		if -knownCaution < score && score <= 0 && m.alerts[f.id()] != nil {
 			score = math.SmallestNonzeroFloat64
 		}
 		winsTie := ok && score == highest && names(f.Where)+names(f.Other) < names(best.Where)+names(best.Other)
@@ -241,7 +222,7 @@ func (f *Finding) divide(probes []observed) (during, others []observed) {
 	during = during[edge(slices.Backward(during), q):]
 	end := edge(slices.All(during), q) + 1
 	// The fault has ended if it would have hit many of the later probes, and these look ordinary.
-	if later := count(during[end:]); float64(later.all)*count(during[:end]).share() > 2*caution && later.excess(q) < caution/4 {
+	if later := count(during[end:]); float64(later.all)*count(during[:end]).share() > missedBad && later.excess(q) < ordinaryExcess {
 		return nil, others
 	}
 	return during, others
@@ -297,7 +278,7 @@ func (m *Map) narrow(f Finding, probes []observed) Finding {
 			ends[o.target.index]++
 		}
 	}
-	hosts := slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool { return 10*ends[s.index] < 9*bad })
+	hosts := slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool { return 10*ends[s.index] < oneHostTenths*bad })
 	if len(hosts) == 1 {
 		return Finding{Kind: Host, Where: []Place{hosts[0].place()}}
 	}
@@ -322,7 +303,7 @@ func (m *Map) findSplit(probes []observed) (f Finding, ok bool) {
 	}
 	cutFrom := func(others []int) (set []int) {
 		for a := range n {
-			if !slices.ContainsFunc(others, func(b int) bool { return a == b || badSince[min(a, b)*n+max(a, b)] < 2*fewestBad }) {
+			if !slices.ContainsFunc(others, func(b int) bool { return a == b || badSince[min(a, b)*n+max(a, b)] < cutProbes }) {
 				set = append(set, a)
 			}
 		}

@@ -73,11 +73,11 @@ func cellOf(epoch time.Time, probes []probe) (c Cell) {
 			since++
 		}
 	}
-	c.Unreachable = since > 0 && since >= min(len(probes), 4)
+	c.Unreachable = since > 0 && since >= min(len(probes), unreachableAfter)
 	c.Samples = len(codes)
 	if c.Samples > 0 {
 		slices.Sort(codes)
-		c.P50, c.P90, c.P99 = percentile(codes, 50, 5), percentile(codes, 90, 30), percentile(codes, 99, 300)
+		c.P50, c.P90, c.P99 = percentile(codes, 50, medianSamples), percentile(codes, 90, p90Samples), percentile(codes, 99, p99Samples)
 		c.Last, c.LastAt = probelog.RTT(last), epoch.Add(time.Duration(sampled)*probelog.Tick)
 	}
 	return c

@@ -15,23 +15,6 @@ import (
 //	-6 h                   -10 min   -70 s    first     once in a period
 //
 // In a cluster so large that the first sample cannot have a probe of each member, it also asks for the row.
-const (
-	firstTail = 70 // ProbeIntervals, which fill a packet
-	lookBack  = 6 * time.Hour
-
-	// allSamples is how many packets of samples all members together send: 5.6 MB.
-	allSamples = 4000
-
-	// A row is needed from rowFrom members on, and fits into a packet up to MaxPlaces.
-	rowFrom = 100
-
-	// A request and its answer take packetOverhead bytes besides Got. Until the answer is there, Got counts as usualAnswer.
-	packetOverhead = 180
-	usualAnswer    = 560
-
-	// A member answers four requests at once, and then one a second. The map leaves one of the four to others.
-	quickRequests = 3
-)
 
 // Request is a ping to send with Memberlist.PeerProbes.
 type Request struct {
@@ -61,17 +44,17 @@ type fetch struct {
 func (f *fetch) answered() bool { return !f.reached.IsZero() }
 
 // silent reports whether a member that has sent its log before no longer sends it.
-func (f *fetch) silent() bool { return f.answered() && f.failures >= 3 }
+func (f *fetch) silent() bool { return f.answered() && f.failures >= silentAfter }
 
-// period returns the time between two tails of a member. Up to 1,000 members, the collector gets at most 33 a second.
+// period returns the time between two tails of a member.
 func (m *Map) period() time.Duration {
-	return min(max(time.Duration(len(m.roster))*30*time.Millisecond, 2*time.Second), 30*time.Second)
+	return min(max(time.Duration(len(m.roster))*periodPerMember, shortestPeriod), longestPeriod)
 }
 
 // Requests returns the requests that are due. Each must end with a call of Handle.
 func (m *Map) Requests(now time.Time) (due []Request) {
 	for range m.sources {
-		if !m.budget.Allows(now, 100*time.Millisecond) {
+		if !m.budget.Allows(now, requestBurst) {
 			break
 		}
 		m.turn = (m.turn + 1) % len(m.sources)
@@ -130,7 +113,7 @@ func (m *Map) Handle(now time.Time, r Request, got []byte) {
 	s.asking = false
 	a, err := probelog.DecodeAnswer(r.kind, got)
 	if err != nil {
-		s.next = now.Add(min(time.Second<<min(s.failures, 5), max(m.period(), 8*time.Second)))
+		s.next = now.Add(min(requestPause<<min(s.failures, retryDoublings), max(m.period(), longestRetry)))
 		s.failures++
 		if s.failures == 1 {
 			s.failingSince = now
@@ -139,7 +122,7 @@ func (m *Map) Handle(now time.Time, r Request, got []byte) {
 	}
 	s.requests++
 	if s.requests >= quickRequests {
-		s.next = now.Add(time.Second)
+		s.next = now.Add(requestPause)
 	}
 	s.failures, s.health, s.begins = 0, a.Health, now.Add(-a.Reach)
 	switch r.kind {
@@ -181,7 +164,7 @@ func (m *Map) handleTail(now time.Time, s *source, r Request, a *probelog.Answer
 // plausible reports whether s may have made one more probe at heardUntil: three in two intervals, after a burst
 // of 15. So a false log has little more weight than a true one.
 func (m *Map) plausible(s *source) bool {
-	return s.quota.Take(m.time(s.heardUntil), m.o.Interval*2/3, 10*m.o.Interval)
+	return s.quota.Take(m.time(s.heardUntil), m.o.Interval*2/3, plausibleBurst*m.o.Interval)
 }
 
 func (m *Map) handleSample(now time.Time, s *source, r Request, a *probelog.Answer) {

@@ -24,9 +24,6 @@ const (
 	back
 )
 
-// longestProbe is how many ProbeIntervals a probe takes at the worst health score.
-const longestProbe = 9
-
 // matchLegs looks up each lost ping in the log of its target. If it is there, the ack was lost.
 func (m *Map) matchLegs(now time.Time) {
 	for _, s := range m.sources {
@@ -36,7 +33,7 @@ func (m *Map) matchLegs(now time.Time) {
 				continue
 			}
 			target := m.byHash[p.peer]
-			if target == nil || !target.answered() || p.at-ticks(2*m.o.Interval) < target.heardFrom || p.at >= target.heardUntil {
+			if target == nil || !target.answered() || p.at-ticks(usualProbe*m.o.Interval) < target.heardFrom || p.at >= target.heardUntil {
 				continue
 			}
 			near := between(target.received, p.at-ticks(longestProbe*m.o.Interval+time.Second), p.at+ticks(time.Second))
@@ -50,13 +47,6 @@ func (m *Map) matchLegs(now time.Time) {
 		}
 	}
 }
-
-// fewestLegs is how many lost packets are needed to name a direction. With equal loss in both directions, all of
-// them go the same way once in 500 times.
-const fewestLegs = 10
-
-// cutLoss is the lowest loss at which a link counts as cut.
-const cutLoss = 0.8
 
 // direction tells from the probes that cross the fault which packets it loses.
 func (m *Map) direction(f *Finding, probes []observed) Direction {
@@ -78,11 +68,11 @@ func (m *Map) direction(f *Finding, probes []observed) Direction {
 		}
 	}
 	switch known := out + in; {
-	case known >= fewestLegs && 10*in < known:
+	case known >= fewestLegs && oneWayOdds*in < known:
 		return Outbound
-	case known >= fewestLegs && 10*out < known:
+	case known >= fewestLegs && oneWayOdds*out < known:
 		return Inbound
-	case min(out, in) >= max(fewestBad, known/5):
+	case min(out, in) >= max(fewestBad, known/bothWaysOdds):
 		return Both
 	case f.Symptom == Lossy && (f.Loss < cutLoss || f.letsAcksThrough(probes)):
 		return ""
@@ -125,5 +115,5 @@ func (m *Map) stillHeard(probes []observed) bool {
 			}
 		}
 	}
-	return heard >= max(fewestBad, len(probes)/4)
+	return heard >= max(fewestBad, len(probes)/heardOdds)
 }

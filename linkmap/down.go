@@ -8,17 +8,10 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 )
 
-// A killed process is declared dead before a single probe has failed, and dead members are not probed. So failed
-// members are evidence by themselves.
-const (
-	// downFor is how long a failed member stays a finding.
-	downFor = time.Hour
-
-	// maxFindings is how many findings one rule makes at most.
-	maxFindings = 8
-)
-
 // findDown names the failed members: as a split, a group or hosts. It returns the probes that these do not explain.
+//
+// Failed members are evidence by themselves, because a killed process is declared dead before a
+// single probe has failed, and dead members are not probed.
 func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest []observed) {
 	failed := slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool { return !s.failedLately(now) })
 	if len(failed) == 0 {

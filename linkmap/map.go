@@ -20,6 +20,7 @@ package linkmap
 //	direction.go         whether pings or acks are lost
 //	usual.go, slow.go    usual ranges; links and hosts that leave them
 //	peer.go              what a node's own probes say about one member
+//	thresholds.go        the numbers of all these rules
 
 import (
 	"cmp"
@@ -109,20 +110,9 @@ type probe struct {
 // tick counts probelog.Ticks since the map was made. It lasts for six years.
 type tick int32
 
-const (
-	maxGroups = 128
-	maxDepth  = 4
-
-	keptWhole = 10 * time.Minute
-	keptThin  = 24 * time.Hour
-
-	// thinProbes is how many of the probes that are older than keptWhole the map keeps, of all members together.
-	thinProbes = 2 << 20
-)
-
 // New returns a map without members.
 func New(now time.Time, o Options) *Map {
-	o.Interval, o.Rate = cmp.Or(max(0, o.Interval), time.Second), cmp.Or(max(0, o.Rate), 256_000)
+	o.Interval, o.Rate = cmp.Or(max(0, o.Interval), time.Second), cmp.Or(max(0, o.Rate), defaultRate)
 	return &Map{o: o, epoch: now, alerts: map[string]*alert{}, usual: usualRanges{slow: map[link]*slowLink{}}}
 }
 

@@ -26,10 +26,10 @@ func (p *Peer) Loss() (share float64, probes int) {
 
 // Usual returns the range of a single round trip. It is zero until there are enough samples.
 func (p *Peer) Usual() Range {
-	if p.samples < 5 {
+	if p.samples < peerSamples {
 		return Range{}
 	}
-	return Range{max(p.RTT-4*p.deviation, p.RTT/2), p.RTT + max(4*p.deviation, p.RTT/2, time.Millisecond)}
+	return Range{max(p.RTT-peerDeviations*p.deviation, p.RTT/lowDivisor), p.RTT + max(peerDeviations*p.deviation, p.RTT/peerSpread, peerMargin)}
 }
 
 // Add takes a probe of the member, and reports whether its round trip is above the usual range. If
@@ -38,7 +38,7 @@ func (p *Peer) Add(probe memberlist.Probe) (slow bool) {
 	if probe.Result >= memberlist.ProbeNone {
 		return false
 	}
-	p.lost, p.probes = p.lost<<1, min(p.probes+1, 32)
+	p.lost, p.probes = p.lost<<1, min(p.probes+1, peerLossProbes)
 	if probe.Result != memberlist.ProbeFirst {
 		p.lost |= 1
 		return false
@@ -54,10 +54,10 @@ func (p *Peer) Add(probe memberlist.Probe) (slow bool) {
 		p.samples = 0
 	}
 	if p.samples == 0 {
-		p.RTT, p.deviation = probe.RTT, probe.RTT/4
+		p.RTT, p.deviation = probe.RTT, probe.RTT/firstDeviation
 	}
 	p.samples, p.slowSince = p.samples+1, time.Time{}
-	p.deviation += ((probe.RTT - p.RTT).Abs() - p.deviation) / 4
-	p.RTT += (probe.RTT - p.RTT) / time.Duration(min(p.samples, 8))
+	p.deviation += ((probe.RTT - p.RTT).Abs() - p.deviation) / deviationSmoothing
+	p.RTT += (probe.RTT - p.RTT) / time.Duration(min(p.samples, rttSmoothing))
 	return false
 }

@@ -20,22 +20,26 @@ type Range struct {
 
 func (r Range) String() string { return human.Duration(r.Low) + " to " + human.Duration(r.High) }
 
-// rangeOf returns the range of the medians without the highest, widened by 25 % and 0.2 ms. It ignores zeros,
-// and is zero with fewer than three medians.
+// rangeOf returns the range of the medians without the highest, a little widened. It ignores zeros,
+// and is zero with too few medians.
 func rangeOf(medians []time.Duration) Range {
-	const margin = 200 * time.Microsecond
 	medians = slices.DeleteFunc(medians, func(d time.Duration) bool { return d == 0 })
-	if len(medians) < 3 {
+	if len(medians) < fewestMedians {
 		return Range{}
 	}
 	slices.Sort(medians)
-	return Range{max(medians[0]*3/4-margin, medians[0]/2), medians[len(medians)-2]*5/4 + margin}
+	lowest := medians[0]
+	highest := medians[len(medians)-2]
+	return Range{
+		Low:  max(lowest*(100-rangePercent)/100-rangeMargin, lowest/lowDivisor),
+		High: highest*(100+rangePercent)/100 + rangeMargin,
+	}
 }
 
 // far returns the round trip that is clearly too slow. A link above it is reported without waiting for slowAfter.
 func (r Range) far() time.Duration { return farAbove(r.High) }
 
-func farAbove(rtt time.Duration) time.Duration { return 2*rtt + 5*time.Millisecond }
+func farAbove(rtt time.Duration) time.Duration { return farFactor*rtt + farMargin }
 
 // link is two groups in alphabetical order. They may be the same.
 type link [2]string
@@ -92,26 +96,6 @@ type slowPeriod struct {
 	link
 	from, until tick
 }
-
-const keptEnded = 256
-
-// The median of the last window is judged if it has slowSamples. A link is slow when that median has been too high
-// for slowAfter. It is normal again when the median has been in its range for normalAfter.
-const (
-	slowSamples = 20
-	slowAfter   = 2 * time.Minute
-	normalAfter = 3 * time.Minute
-
-	// newNormal is how long a link stays slow before its new latency counts as usual.
-	newNormal = 6 * time.Hour
-)
-
-// A link between small groups gets fewer than slowSamples in a window. It is slow if its newest
-// slowRun round trips are all clearly too slow. The search for them goes back for runWindows.
-const (
-	slowRun    = 10
-	runWindows = 15
-)
 
 // slowCells returns the newest probes of each link that is above its usual range now.
 func (m *Map) slowCells(now time.Time) map[link]Cell {
@@ -307,7 +291,7 @@ func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 				oldest.add(isSlow(observed{probe: p, prober: s, target: target}))
 			}
 		}
-		return 3*oldest.bad < oldest.all
+		return distantOdds*oldest.bad < oldest.all
 	}
 	// Without a range a long round trip is no evidence. If it counted as quick, the hosts whose
 	// links have ranges would stand out in a slow network.
@@ -325,7 +309,7 @@ func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 		}
 		var during []observed
 		during, probes = f.divide(probes)
-		if f.Kind != Host || count(during).bad < slowSamples || count(during).share() < 0.4 {
+		if f.Kind != Host || count(during).bad < slowSamples || count(during).share() < slowHostShare {
 			continue
 		}
 		host := m.byName[f.Where[0].Member]

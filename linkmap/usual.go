@@ -8,20 +8,6 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 )
 
-const (
-	// The history is cut into slots of longestSlot. A short history is cut into fewestSlots, so
-	// that a fault of a few minutes leaves enough slots from before it.
-	longestSlot  = 10 * time.Minute
-	shortestSlot = 2 * time.Second
-	fewestSlots  = 12
-
-	// medianSamples is how many round trips a median needs.
-	medianSamples = 5
-
-	// distantShare is the share of a link's probes from which on distant hosts can decide its median.
-	distantShare = 0.35
-)
-
 // linkSlot has the round trips of one link in one slot of the history.
 type linkSlot struct {
 	from     tick
