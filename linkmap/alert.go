@@ -42,7 +42,8 @@ func (m *Map) Judge(now time.Time) (alerts []Alert) {
 		case a.raised == nil && a.last.Before(now):
 			delete(m.alerts, id)
 		case a.last.Equal(now) && a.due(now):
-			a.raised, a.raisedAt = backport.New(a.Finding), now
+			a.raised = backport.New(a.Finding)
+			a.raisedAt = now
 			alerts = append(alerts, Alert{false, a.Finding})
 		case now.Sub(a.last) >= clearAfter && !m.stillDead(&a.Finding):
 			delete(m.alerts, id)
@@ -63,7 +64,9 @@ func (m *Map) track(now time.Time, f *Finding) {
 		f.Direction = cmp.Or(f.Direction, a.Direction) // dead members are not probed, so keep the last known direction
 	}
 	f.Text = m.sentence(f)
-	a.Finding, a.last, m.alerts[f.ID] = *f, now, a
+	a.Finding = *f
+	a.last = now
+	m.alerts[f.ID] = a
 	f.failed = nil // only the alert needs this long list, and callers may keep thousands of findings
 }
 
@@ -73,7 +76,8 @@ func (a *alert) due(now time.Time) bool {
 		return now.Sub(a.first) >= raiseAfter
 	}
 	wasDown := a.raised.Symptom == Down || a.raised.Loss >= cutLoss
-	return a.Symptom == Down && (!wasDown || len(a.Where) > len(a.raised.Where)) && now.Sub(a.raisedAt) >= clearAfter
+	isWorse := !wasDown || len(a.Where) > len(a.raised.Where)
+	return a.Symptom == Down && isWorse && now.Sub(a.raisedAt) >= clearAfter
 }
 
 // stillDead reports whether all the members that f is about are dead.

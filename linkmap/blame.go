@@ -33,7 +33,8 @@ type observed struct {
 // evidence returns the probes of the last window of each log. They are bad if their first ping was lost.
 // Probes from before a member's return are left out.
 func (m *Map) evidence(now time.Time) (probes []observed) {
-	length := max(window*m.o.Interval, shortestWindow) * time.Duration(max(1, fewMembers/max(2, len(m.roster))))
+	windows := max(1, fewMembers/max(2, len(m.roster)))
+	length := max(window*m.o.Interval, shortestWindow) * time.Duration(windows)
 	cutoff := make([]tick, len(m.sources)) // only later probes from and to each member count
 	for i, s := range m.sources {
 		cutoff[i] = m.tick(s.Since)
@@ -104,7 +105,8 @@ func (m *Map) levelOf(place func(*source) Place) (l level) {
 		p := place(s)
 		if _, ok := index[p]; !ok {
 			index[p] = len(l.places)
-			l.places, l.size = append(l.places, p), append(l.size, 0)
+			l.places = append(l.places, p)
+			l.size = append(l.size, 0)
 		}
 		l.placeOf = append(l.placeOf, index[p])
 		l.size[index[p]]++
@@ -130,7 +132,8 @@ func (l *level) linkAt(i int) link {
 
 // tallies counts the probes of each place, and of each link that has a bad one.
 func (l *level) tallies(probes []observed) (places []tally, links map[int]*tally) {
-	places, links = make([]tally, len(l.places)), map[int]*tally{}
+	places = make([]tally, len(l.places))
+	links = map[int]*tally{}
 	for _, o := range probes {
 		if i := l.linkIndex(o.prober, o.target); o.bad && links[i] == nil {
 			links[i] = new(tally)
@@ -161,17 +164,12 @@ func (m *Map) likeliest(probes []observed) (best Finding, ok bool) {
 	}
 	highest := 0.0
 	consider := func(t tally, candidates int, f Finding) {
-		q, others := total.share(), tally{total.bad - t.bad, total.all - t.all}
-		if t.excess(q) == 0 {
-			return
-		}
-		score := min(t.misfit(q)+others.misfit(q), t.excess(lowestBase)) - math.Log(float64(candidates)) - caution
-		if -knownCaution < score && score <= 0 && m.alerts[f.id()] != nil {
-			score = math.SmallestNonzeroFloat64
-		}
+		score := m.score(&f, t, total, candidates)
 		winsTie := ok && score == highest && names(f.Where)+names(f.Other) < names(best.Where)+names(best.Other)
 		if score > highest || winsTie {
-			best, highest, ok = f, score, true
+			best = f
+			highest = score
+			ok = true
 		}
 	}
 	for depth, l := range levels {
@@ -189,6 +187,23 @@ func (m *Map) likeliest(probes []observed) (best Finding, ok bool) {
 		}
 	}
 	return best, ok
+}
+
+// score rates the candidate f, whose probes are t, among that many candidates of its kind. The top of
+// this file has the formula. A candidate that is no worse than the total gets minus infinity.
+func (m *Map) score(f *Finding, t, total tally, candidates int) float64 {
+	q := total.share()
+	if t.excess(q) == 0 {
+		return math.Inf(-1)
+	}
+	others := tally{bad: total.bad - t.bad, all: total.all - t.all}
+	misfit := min(t.misfit(q)+others.misfit(q), t.excess(lowestBase))
+	score := misfit - math.Log(float64(candidates)) - caution
+	nearlyEnough := -knownCaution < score && score <= 0
+	if nearlyEnough && m.alerts[f.id()] != nil {
+		return math.SmallestNonzeroFloat64 // it has been found before
+	}
+	return score
 }
 
 // touches reports whether the fault would affect a probe.
@@ -221,8 +236,9 @@ func (f *Finding) divide(probes []observed) (during, others []observed) {
 	}
 	during = during[edge(slices.Backward(during), q):]
 	end := edge(slices.All(during), q) + 1
-	// The fault has ended if it would have hit many of the later probes, and these look ordinary.
-	if later := count(during[end:]); float64(later.all)*count(during[:end]).share() > missedBad && later.excess(q) < ordinaryExcess {
+	later := count(during[end:])
+	expectedBad := float64(later.all) * count(during[:end]).share()
+	if expectedBad > missedBad && later.excess(q) < ordinaryExcess { // the fault has ended
 		return nil, others
 	}
 	return during, others
@@ -236,7 +252,8 @@ func edge(probes iter.Seq2[int, observed], q float64) (at int) {
 	for i, o := range probes {
 		t.add(o.bad)
 		if o.bad && t.excess(q) >= highest {
-			at, highest = i, t.excess(q)
+			at = i
+			highest = t.excess(q)
 		}
 	}
 	return at
@@ -250,7 +267,8 @@ func (m *Map) findLoss(probes []observed) (found []Finding) {
 			f, ok = m.likeliest(probes)
 		}
 		if !ok {
-			f, ok = Finding{Kind: Network}, count(probes).excess(networkBase) > caution
+			f = Finding{Kind: Network}
+			ok = count(probes).excess(networkBase) > caution
 		}
 		if !ok {
 			break
@@ -259,7 +277,10 @@ func (m *Map) findLoss(probes []observed) (found []Finding) {
 		var during []observed
 		during, probes = f.divide(probes)
 		if len(during) > 0 {
-			f.Symptom, f.Since, f.Samples, f.Loss = Lossy, m.time(during[0].at), len(during), count(during).share()
+			f.Symptom = Lossy
+			f.Since = m.time(during[0].at)
+			f.Samples = len(during)
+			f.Loss = count(during).share()
 			f.Direction = m.direction(&f, during)
 			found = append(found, f)
 		}
@@ -270,7 +291,8 @@ func (m *Map) findLoss(probes []observed) (found []Finding) {
 // narrow returns a host in place of f if that host, and no other, is at one end of nearly all bad probes of f. The
 // host may be the only one with a log, or its log may be false.
 func (m *Map) narrow(f Finding, probes []observed) Finding {
-	bad, ends := 0, make([]int, len(m.sources))
+	bad := 0
+	ends := make([]int, len(m.sources))
 	for _, o := range probes {
 		if o.bad && f.touches(o) {
 			bad++
@@ -289,21 +311,11 @@ func (m *Map) narrow(f Finding, probes []observed) Finding {
 func (m *Map) findSplit(probes []observed) (f Finding, ok bool) {
 	l := m.groupLevel(maxDepth)
 	n := len(l.places)
-	// A link is cut if none of its last probes got a direct answer.
-	lastGood, badSince := slices.Repeat([]tick{math.MinInt32}, n*n), make([]int, n*n)
-	for _, o := range probes {
-		if i := l.linkIndex(o.prober, o.target); o.result <= probelog.Again {
-			lastGood[i] = max(lastGood[i], o.at)
-		}
-	}
-	for _, o := range probes {
-		if i := l.linkIndex(o.prober, o.target); o.at > lastGood[i] {
-			badSince[i]++
-		}
-	}
-	cutFrom := func(others []int) (set []int) {
+	unanswered := l.unansweredAtEnd(probes)
+	isCut := func(a, b int) bool { return a != b && unanswered[min(a, b)*n+max(a, b)] >= cutProbes }
+	cutFrom := func(others []int) (set []int) { // the groups that are cut from all others
 		for a := range n {
-			if !slices.ContainsFunc(others, func(b int) bool { return a == b || badSince[min(a, b)*n+max(a, b)] < cutProbes }) {
+			if !slices.ContainsFunc(others, func(b int) bool { return !isCut(a, b) }) {
 				set = append(set, a)
 			}
 		}
@@ -323,8 +335,27 @@ func (m *Map) findSplit(probes []observed) (f Finding, ok bool) {
 			continue
 		}
 		if a := cutFrom(b); len(a) >= 2 && len(a)*len(b) > largest {
-			f, largest = Finding{Kind: Split, Where: widest(a), Other: widest(b)}, len(a)*len(b)
+			f = Finding{Kind: Split, Where: widest(a), Other: widest(b)}
+			largest = len(a) * len(b)
 		}
 	}
 	return f, len(f.Where) > 1 && len(f.Other) > 1 // otherwise a zone or its link explains it
+}
+
+// unansweredAtEnd counts the probes of each link since its last direct answer, by linkIndex.
+func (l *level) unansweredAtEnd(probes []observed) []int {
+	n := len(l.places)
+	lastGood := slices.Repeat([]tick{math.MinInt32}, n*n)
+	for _, o := range probes {
+		if i := l.linkIndex(o.prober, o.target); o.result <= probelog.Again {
+			lastGood[i] = max(lastGood[i], o.at)
+		}
+	}
+	unanswered := make([]int, n*n)
+	for _, o := range probes {
+		if i := l.linkIndex(o.prober, o.target); o.at > lastGood[i] {
+			unanswered[i]++
+		}
+	}
+	return unanswered
 }

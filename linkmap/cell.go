@@ -77,8 +77,11 @@ func cellOf(epoch time.Time, probes []probe) (c Cell) {
 	c.Samples = len(codes)
 	if c.Samples > 0 {
 		slices.Sort(codes)
-		c.P50, c.P90, c.P99 = percentile(codes, 50, medianSamples), percentile(codes, 90, p90Samples), percentile(codes, 99, p99Samples)
-		c.Last, c.LastAt = probelog.RTT(last), epoch.Add(time.Duration(sampled)*probelog.Tick)
+		c.P50 = percentile(codes, 50, medianSamples)
+		c.P90 = percentile(codes, 90, p90Samples)
+		c.P99 = percentile(codes, 99, p99Samples)
+		c.Last = probelog.RTT(last)
+		c.LastAt = epoch.Add(time.Duration(sampled) * probelog.Tick)
 	}
 	return c
 }

@@ -65,7 +65,13 @@ func (m *Map) Requests(now time.Time) (due []Request) {
 		if r, ok := m.wanted(now, s); ok {
 			s.asking = true
 			m.spend(packetOverhead + usualAnswer)
-			due = append(due, Request{s.Name, r.Encode(), r.Kind, now.Add(-r.MaxAge), m.roster})
+			due = append(due, Request{
+				Member: s.Name,
+				Want:   r.Encode(),
+				kind:   r.Kind,
+				oldest: now.Add(-r.MaxAge),
+				roster: m.roster,
+			})
 		}
 	}
 	return due
@@ -89,7 +95,8 @@ func (m *Map) wanted(now time.Time, s *source) (probelog.Request, bool) {
 	case have < keptWhole:
 		return probelog.Request{Kind: probelog.Sample, MinAge: have, MaxAge: keptWhole}, true
 	default:
-		span := max(keptWhole, lookBack/time.Duration(max(1, allSamples/len(m.roster)-1)))
+		packets := max(1, allSamples/len(m.roster)-1) // that s may send after the first sample
+		span := max(keptWhole, lookBack/time.Duration(packets))
 		return probelog.Request{Kind: probelog.Sample, MinAge: have, MaxAge: min(lookBack, have+span)}, true
 	}
 }
@@ -100,7 +107,9 @@ func (m *Map) lacksRow(s *source) bool {
 
 // lacks reports whether s has yet to send samples that are younger than age. In a very large cluster only some members are asked for samples.
 func (m *Map) lacks(now time.Time, s *source, age time.Duration) bool {
-	return s.reached.After(s.begins) && now.Sub(s.reached) < min(age, lookBack) && s.hash%uint32(len(m.roster)) < allSamples/2
+	hasOlder := s.reached.After(s.begins)
+	needsOlder := now.Sub(s.reached) < min(age, lookBack)
+	return hasOlder && needsOlder && s.hash%uint32(len(m.roster)) < allSamples/2
 }
 
 // Handle takes the answer to a request. got is empty if there was none. The map then asks again, less and less often.
@@ -124,7 +133,9 @@ func (m *Map) Handle(now time.Time, r Request, got []byte) {
 	if s.requests >= quickRequests {
 		s.next = now.Add(requestPause)
 	}
-	s.failures, s.health, s.begins = 0, a.Health, now.Add(-a.Reach)
+	s.failures = 0
+	s.health = a.Health
+	s.begins = now.Add(-a.Reach)
 	switch r.kind {
 	case probelog.Tail:
 		m.handleTail(now, s, r, &a)
@@ -141,7 +152,9 @@ func (m *Map) Handle(now time.Time, r Request, got []byte) {
 
 func (m *Map) handleTail(now time.Time, s *source, r Request, a *probelog.Answer) {
 	if !s.answered() {
-		s.reached, s.heardFrom, s.thinned = r.oldest, m.tick(r.oldest), m.tick(r.oldest)
+		s.reached = r.oldest
+		s.thinned = m.tick(r.oldest)
+		s.heardFrom = m.tick(r.oldest)
 		s.heardUntil = s.heardFrom
 	}
 	for _, e := range a.Entries {
@@ -152,12 +165,14 @@ func (m *Map) handleTail(now time.Time, s *source, r Request, a *probelog.Answer
 			s.sent = append(s.sent, newProbe(s.heardUntil, e))
 		}
 	}
-	s.cursor, s.heardFrom = a.Next, max(s.heardFrom, m.tick(s.begins))
+	s.cursor = a.Next
+	s.heardFrom = max(s.heardFrom, m.tick(s.begins))
 	if !a.More {
 		// Each member has its own moment in the period, so that the answers do not come together.
 		period := m.period()
 		phase := (now.Sub(m.epoch) + time.Duration(s.hash)*time.Millisecond) % period
-		s.heardUntil, s.nextTail = max(s.heardUntil, m.tick(now)), now.Add(period-phase)
+		s.heardUntil = max(s.heardUntil, m.tick(now))
+		s.nextTail = now.Add(period - phase)
 	}
 }
 
@@ -176,7 +191,8 @@ func (m *Map) handleSample(now time.Time, s *source, r Request, a *probelog.Answ
 			older = append(older, newProbe(at, e))
 		}
 	}
-	s.sent, s.reached = slices.Concat(older, s.sent), r.oldest
+	s.sent = slices.Concat(older, s.sent)
+	s.reached = r.oldest
 	m.usual.outdated = true
 }
 
@@ -204,7 +220,8 @@ func (m *Map) Coverage(now time.Time, age time.Duration) Coverage {
 		if s.answered() && !s.silent() {
 			c.Logs++
 		}
-		if s.failures == 0 && (!s.answered() || m.lacksRow(s) || m.lacks(now, s, age)) {
+		incomplete := !s.answered() || m.lacksRow(s) || m.lacks(now, s, age)
+		if incomplete && s.failures == 0 {
 			c.Pending++
 		}
 		if m.byHash[s.hash] == nil {

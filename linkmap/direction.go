@@ -29,23 +29,34 @@ func (m *Map) matchLegs(now time.Time) {
 	for _, s := range m.sources {
 		probes := between(s.sent, m.tick(now.Add(-keptWhole)), m.tick(now))
 		for i, p := range probes {
-			if p.result == probelog.First || p.lostOn != 0 {
-				continue
-			}
-			target := m.byHash[p.peer]
-			if target == nil || !target.answered() || p.at-ticks(usualProbe*m.o.Interval) < target.heardFrom || p.at >= target.heardUntil {
-				continue
-			}
-			near := between(target.received, p.at-ticks(longestProbe*m.o.Interval+time.Second), p.at+ticks(time.Second))
-			if time.Duration(len(near))*m.o.Interval >= (longestProbe*m.o.Interval+2*time.Second)*7/4 {
-				continue // the target logs only two pings in an interval, and may have left this one out
-			}
-			probes[i].lostOn = there
-			if slices.ContainsFunc(near, func(r probe) bool { return r.peer == s.hash && r.value == p.value }) {
-				probes[i].lostOn = back
+			if p.result != probelog.First && p.lostOn == 0 {
+				probes[i].lostOn = m.lostLeg(s, p)
 			}
 		}
 	}
+}
+
+// lostLeg returns the leg on which the first ping of p was lost, or 0 if the target's log cannot tell.
+func (m *Map) lostLeg(prober *source, p probe) leg {
+	target := m.byHash[p.peer]
+	if target == nil || !target.answered() {
+		return 0
+	}
+	began := p.at - ticks(usualProbe*m.o.Interval)
+	if began < target.heardFrom || p.at >= target.heardUntil {
+		return 0 // the map does not have that part of the log
+	}
+
+	before := longestProbe*m.o.Interval + time.Second
+	const after = time.Second
+	near := between(target.received, p.at-ticks(before), p.at+ticks(after))
+	if time.Duration(len(near))*m.o.Interval >= (before+after)*fullLogQuarters/quarters {
+		return 0 // the target logs only two pings in an interval, and may have left this one out
+	}
+	if slices.ContainsFunc(near, func(r probe) bool { return r.peer == prober.hash && r.value == p.value }) {
+		return back
+	}
+	return there
 }
 
 // direction tells from the probes that cross the fault which packets it loses.

@@ -18,7 +18,8 @@ func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest 
 		return nil, probes
 	}
 	add := func(f Finding, members ...*source) {
-		f.Symptom, f.Since = Down, slices.MinFunc(members, func(a, b *source) int { return a.Since.Compare(b.Since) }).Since
+		f.Symptom = Down
+		f.Since = slices.MinFunc(members, func(a, b *source) int { return a.Since.Compare(b.Since) }).Since
 		for _, s := range members {
 			f.failed = append(f.failed, s.Name)
 		}
@@ -27,15 +28,21 @@ func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest 
 		}
 		found = append(found, f)
 	}
+
+	// If only one member answers, the fault is more likely its own.
 	answering := m.answering(probes)
 	if len(answering) == 1 && len(failed) > 1 {
 		add(Finding{Kind: Host, Where: []Place{answering[0].place()}}, failed...)
 		return found, nil
 	}
+
+	// Name the groups in which no member answers.
 	down, up := m.downGroups(now, answering)
 	inDownGroup := func(s *source) bool { _, ok := slices.BinarySearch(down, s.Group); return ok }
 	inGroups := slices.DeleteFunc(slices.Clone(failed), func(s *source) bool { return !inDownGroup(s) })
-	switch where, others := m.widest(down), m.widest(up); {
+	where := m.widest(down)
+	others := m.widest(up)
+	switch {
 	case len(inGroups) == 0:
 		down = nil // no member of these groups has failed yet, so findLoss judges them
 	case len(where) == 1:
@@ -45,7 +52,10 @@ func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest 
 	default:
 		add(Finding{Kind: Split, Where: where, Other: others}, inGroups...)
 	}
-	if hosts := slices.DeleteFunc(failed, inDownGroup); len(hosts) > maxFindings {
+
+	// Name the other failed members: one by one, or together if they are many.
+	hosts := slices.DeleteFunc(failed, inDownGroup)
+	if len(hosts) > maxFindings {
 		f := Finding{ID: "hosts", Kind: Host}
 		for _, s := range hosts {
 			f.Where = append(f.Where, s.place())
@@ -56,6 +66,7 @@ func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest 
 			add(Finding{Kind: Host, Where: []Place{s.place()}}, s)
 		}
 	}
+
 	explained := func(s *source) bool { return s.gone() || inDownGroup(s) }
 	return found, slices.DeleteFunc(probes, func(o observed) bool { return explained(o.prober) || explained(o.target) })
 }

@@ -78,7 +78,8 @@ func names(places []Place) string {
 
 // sentence names no cause for silence: a frozen process, a dead host and a cut link look the same.
 func (m *Map) sentence(f *Finding) string {
-	where, other := names(f.Where), names(f.Other)
+	where := names(f.Where)
+	other := names(f.Other)
 	self := m.byName[m.o.Self]
 	inside := self != nil && anyHas(f.Where, self)
 	subject := fmt.Sprint(f.Kind, " ", where)

@@ -18,7 +18,9 @@ package linkmap
 //	finding.go, alert.go what is broken, in words; alerts
 //	down.go, blame.go    failed members; the likeliest cause of lost pings
 //	direction.go         whether pings or acks are lost
-//	usual.go, slow.go    usual ranges; links and hosts that leave them
+//	usual.go             the usual range of each link
+//	slow.go, run.go      links that leave it; those with few probes
+//	host.go              slow hosts
 //	peer.go              what a node's own probes say about one member
 //	thresholds.go        the numbers of all these rules
 
@@ -112,7 +114,8 @@ type tick int32
 
 // New returns a map without members.
 func New(now time.Time, o Options) *Map {
-	o.Interval, o.Rate = cmp.Or(max(0, o.Interval), time.Second), cmp.Or(max(0, o.Rate), defaultRate)
+	o.Interval = cmp.Or(max(0, o.Interval), time.Second)
+	o.Rate = cmp.Or(max(0, o.Rate), defaultRate)
 	return &Map{o: o, epoch: now, alerts: map[string]*alert{}, usual: usualRanges{slow: map[link]*slowLink{}}}
 }
 
@@ -129,7 +132,9 @@ func (m *Map) round() time.Duration { return time.Duration(len(m.roster)) * m.o.
 // the probes of members that are missing.
 func (m *Map) SetMembers(members []Member) {
 	known := m.byName
-	m.byName, m.byHash, m.roster = make(map[string]*source, len(members)), make(map[uint32]*source, len(members)), nil
+	m.byName = make(map[string]*source, len(members))
+	m.byHash = make(map[uint32]*source, len(members))
+	m.roster = nil
 	var groups map[string]string
 	m.depth, groups = groupsOf(members)
 	for _, member := range members {
@@ -249,7 +254,8 @@ func (m *Map) prune(now time.Time, s *source) {
 	share := thinProbes / len(m.sources)
 	keepOneIn := 1 + int(keptThin/m.o.Interval)/max(1, share)
 	if until := m.tick(now.Add(-whole)); until > s.thinned {
-		kept, end := firstAfter(s.sent, s.thinned), firstAfter(s.sent, until)
+		kept := firstAfter(s.sent, s.thinned)
+		end := firstAfter(s.sent, until)
 		for _, p := range s.sent[kept:end] {
 			s.skipped++
 			if s.skipped >= keepOneIn {
@@ -257,8 +263,11 @@ func (m *Map) prune(now time.Time, s *source) {
 				kept++
 			}
 		}
-		s.sent, s.thinned = slices.Delete(s.sent, kept, end), until
+		s.sent = slices.Delete(s.sent, kept, end)
+		s.thinned = until
 	}
+
+	// Drop what is too old, and what is too much.
 	most := 4 * int(1+whole/m.o.Interval) // only a false log has more
 	s.sent = s.sent[max(firstAfter(s.sent, m.tick(now.Add(-keptThin))), len(s.sent)-most-2*share):]
 	s.heardFrom = max(s.heardFrom, m.tick(now.Add(-keptWhole)))
@@ -280,7 +289,9 @@ func (m *Map) pruneGone(now time.Time) {
 		if len(s.sent) < before {
 			s.sent = append([]probe(nil), s.sent...) // frees the larger array
 		}
-		s.received, s.row, s.rowRoster = nil, nil, nil
+		s.received = nil
+		s.row = nil
+		s.rowRoster = nil
 	}
 }
 

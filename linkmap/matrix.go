@@ -70,14 +70,16 @@ type matrixRow struct {
 // [ErrTooLarge], open fewer groups.
 func (m *Map) Matrix(v View) (*Matrix, error) {
 	x := &Matrix{Depth: m.depth, From: v.From, epoch: m.epoch, usual: m.usual.ranges}
-	index, rowOf := map[Place]int{}, make([]int, len(m.sources))
+	index := map[Place]int{}
+	rowOf := make([]int, len(m.sources))
 	for i, s := range m.sources {
 		gone := s.gone() && !s.Since.After(v.Until)
 		if gone && s.State == memberlist.StateLeft {
 			rowOf[i] = -1
 			continue
 		}
-		p, row := Place{Group: cut(s.Group, cmp.Or(v.Depth, maxDepth))}, matrixRow{}
+		p := Place{Group: cut(s.Group, cmp.Or(v.Depth, maxDepth))}
+		row := matrixRow{}
 		if v.OpenAll || slices.Contains(v.Open, p.Group) {
 			p.Member, row.hash = s.Name, s.hash
 			x.From = v.Until.Add(-max(v.Until.Sub(v.From), m.round()))
@@ -87,8 +89,10 @@ func (m *Map) Matrix(v View) (*Matrix, error) {
 		}
 		if _, ok := index[p]; !ok {
 			index[p] = len(x.Places)
-			x.Places, x.rows = append(x.Places, p), append(x.rows, row)
-			x.Members, x.Failed = append(x.Members, 0), append(x.Failed, 0)
+			x.Places = append(x.Places, p)
+			x.rows = append(x.rows, row)
+			x.Members = append(x.Members, 0)
+			x.Failed = append(x.Failed, 0)
 		}
 		rowOf[i] = index[p]
 		x.Members[rowOf[i]]++
@@ -111,14 +115,17 @@ func (m *Map) Matrix(v View) (*Matrix, error) {
 
 // Cell returns the probes from Places[from] to Places[to].
 func (x *Matrix) Cell(from, to int) Cell {
-	probes, a, b := x.bins.bin(from*len(x.Places)+to), &x.rows[from], &x.rows[to]
+	probes := x.bins.bin(from*len(x.Places) + to)
+	a := &x.rows[from]
+	b := &x.rows[to]
 	c := cellOf(x.epoch, probes)
 	c.Unreachable = c.Unreachable || x.Failed[from] == x.Members[from] || x.Failed[to] == x.Members[to]
 	if x.Places[from].Member == "" && x.Places[to].Member == "" {
 		c.Usual = x.usual[linkOf(x.Places[from].Group, x.Places[to].Group)]
 	} else if len(probes) == 0 && a.codes != nil {
 		if i, ok := slices.BinarySearch(a.roster, b.hash); ok && a.codes[i] <= probelog.MaxCode {
-			c.Samples, c.Last = 1, probelog.RTT(a.codes[i])
+			c.Samples = 1
+			c.Last = probelog.RTT(a.codes[i])
 		}
 	}
 	return c
@@ -140,7 +147,8 @@ func (m *Map) Series(a, b Place, from, until time.Time, n int) []Slot {
 	for i := range n {
 		length := until.Sub(from) / time.Duration(n)
 		s := Slot{Until: from.Add(time.Duration(i+1) * length)}
-		begin, end := m.tick(s.Until.Add(-length)), m.tick(s.Until)
+		begin := m.tick(s.Until.Add(-length))
+		end := m.tick(s.Until)
 		probes = probes[:0]
 		m.each(begin, end, func(prober, target *source, p *probe) {
 			if a.has(prober) && b.has(target) {

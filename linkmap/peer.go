@@ -29,7 +29,11 @@ func (p *Peer) Usual() Range {
 	if p.samples < peerSamples {
 		return Range{}
 	}
-	return Range{max(p.RTT-peerDeviations*p.deviation, p.RTT/lowDivisor), p.RTT + max(peerDeviations*p.deviation, p.RTT/peerSpread, peerMargin)}
+	spread := peerDeviations * p.deviation
+	return Range{
+		Low:  max(p.RTT-spread, p.RTT/peerLowDivisor),
+		High: p.RTT + max(spread, p.RTT/peerSpread, peerMargin),
+	}
 }
 
 // Add takes a probe of the member, and reports whether its round trip is above the usual range. If
@@ -38,7 +42,8 @@ func (p *Peer) Add(probe memberlist.Probe) (slow bool) {
 	if probe.Result >= memberlist.ProbeNone {
 		return false
 	}
-	p.lost, p.probes = p.lost<<1, min(p.probes+1, peerLossProbes)
+	p.lost <<= 1
+	p.probes = min(p.probes+1, peerLossProbes)
 	if probe.Result != memberlist.ProbeFirst {
 		p.lost |= 1
 		return false
@@ -54,9 +59,11 @@ func (p *Peer) Add(probe memberlist.Probe) (slow bool) {
 		p.samples = 0
 	}
 	if p.samples == 0 {
-		p.RTT, p.deviation = probe.RTT, probe.RTT/firstDeviation
+		p.RTT = probe.RTT
+		p.deviation = probe.RTT / firstDeviation
 	}
-	p.samples, p.slowSince = p.samples+1, time.Time{}
+	p.samples++
+	p.slowSince = time.Time{}
 	p.deviation += ((probe.RTT - p.RTT).Abs() - p.deviation) / deviationSmoothing
 	p.RTT += (probe.RTT - p.RTT) / time.Duration(min(p.samples, rttSmoothing))
 	return false

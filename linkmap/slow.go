@@ -8,38 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/human"
-	"github.com/swimguard/memberlist/internal/probelog"
 )
-
-// Range is where the median round trip usually lies.
-type Range struct {
-	Low  time.Duration `json:"low_ns"`
-	High time.Duration `json:"high_ns"`
-}
-
-func (r Range) String() string { return human.Duration(r.Low) + " to " + human.Duration(r.High) }
-
-// rangeOf returns the range of the medians without the highest, a little widened. It ignores zeros,
-// and is zero with too few medians.
-func rangeOf(medians []time.Duration) Range {
-	medians = slices.DeleteFunc(medians, func(d time.Duration) bool { return d == 0 })
-	if len(medians) < fewestMedians {
-		return Range{}
-	}
-	slices.Sort(medians)
-	lowest := medians[0]
-	highest := medians[len(medians)-2]
-	return Range{
-		Low:  max(lowest*(100-rangePercent)/100-rangeMargin, lowest/lowDivisor),
-		High: highest*(100+rangePercent)/100 + rangeMargin,
-	}
-}
-
-// far returns the round trip that is clearly too slow. A link above it is reported without waiting for slowAfter.
-func (r Range) far() time.Duration { return farAbove(r.High) }
-
-func farAbove(rtt time.Duration) time.Duration { return farFactor*rtt + farMargin }
 
 // link is two groups in alphabetical order. They may be the same.
 type link [2]string
@@ -69,17 +38,6 @@ func (m *Map) links(from, until tick) map[link]Cell {
 		}
 	}
 	return cells
-}
-
-// usualRanges knows the usual range of each link, and which links have left it.
-type usualRanges struct {
-	ranges   map[link]Range // replaced, never modified
-	learned  time.Time
-	slot     time.Duration // the time that each median covers
-	outdated bool          // older probes were fetched after ranges was computed
-	slow     map[link]*slowLink
-	episodes int
-	ended    []slowPeriod // the last keptEnded
 }
 
 // slowLink is a link whose median is above its range, or was so lately.
@@ -134,57 +92,34 @@ func (m *Map) slowCells(now time.Time) map[link]Cell {
 // have left share one group, although some were near and others distant.
 func slowOrLeft(s *source) bool { return s.slow || s.State == memberlist.StateLeft }
 
-// run has the newest round trips of a link, for as long as they are clearly too slow.
-type run struct {
-	index  int // the linkIndex
-	usual  Range
-	probes []probe
-	ended  bool // it has met a quicker round trip, or has slowRun probes
-}
-
-// followRuns extends the runs with the bins of the last window, which begins at from. Then it goes
-// back window by window until all runs have ended.
-func (m *Map) followRuns(runs []run, groups *level, b bins, from tick) {
-	for range runWindows {
-		for i := range runs {
-			runs[i].extend(b.bin(runs[i].index))
-		}
-		if !slices.ContainsFunc(runs, func(r run) bool { return !r.ended }) {
-			return
-		}
-		until := from
-		from -= ticks(window * m.o.Interval)
-		b = m.linkBins(groups, from, until, slowOrLeft)
-	}
-}
-
-// extend adds probes that are older than those of the run. It sorts them.
-func (r *run) extend(older []probe) {
-	slices.SortStableFunc(older, func(a, b probe) int { return cmp.Compare(b.at, a.at) })
-	for _, p := range older {
-		if r.ended || p.result != probelog.First {
-			continue
-		}
-		if probelog.RTT(p.value) <= r.usual.far() {
-			r.ended = true
-			return
-		}
-		r.probes = append(r.probes, p)
-		r.ended = len(r.probes) == slowRun
-	}
-}
-
 // findSlowLinks returns a finding for each episode.
 func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
-	u := &m.usual
-	for l, c := range m.slowCells(now) {
-		s := cmp.Or(u.slow[l], &slowLink{since: now})
-		s.Cell, s.last, u.slow[l] = c, now, s
-		s.doubted = false
+	m.noteSlowLinks(now)
+	m.dropNormalLinks(now)
+	episodes := m.usual.linksByEpisode(now)
+	for _, episode := range slices.Sorted(maps.Keys(episodes)) {
+		found = append(found, m.episodeFinding(now, episode, episodes[episode]))
 	}
+	return found
+}
+
+// noteSlowLinks records the links that are above their ranges now.
+func (m *Map) noteSlowLinks(now time.Time) {
+	for l, c := range m.slowCells(now) {
+		s := cmp.Or(m.usual.slow[l], &slowLink{since: now})
+		s.Cell = c
+		s.last = now
+		s.doubted = false
+		m.usual.slow[l] = s
+	}
+}
+
+// dropNormalLinks forgets the links that are no longer slow. A link that has been reported must
+// stay in its range for normalAfter.
+func (m *Map) dropNormalLinks(now time.Time) {
 	// With shorter intervals the same number of probes takes less time.
 	scale := min(1, m.o.Interval.Seconds())
-	maps.DeleteFunc(u.slow, func(l link, s *slowLink) bool {
+	maps.DeleteFunc(m.usual.slow, func(l link, s *slowLink) bool {
 		if s.doubted {
 			return true
 		}
@@ -193,35 +128,54 @@ func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
 		}
 		normal := now.Sub(s.last).Seconds() >= normalAfter.Seconds()*scale
 		if normal && now.Sub(s.since) < newNormal {
-			u.ended = append(u.ended[max(0, len(u.ended)+1-keptEnded):], slowPeriod{l, m.tick(s.since.Add(-window * m.o.Interval)), m.tick(s.last)})
+			began := s.since.Add(-window * m.o.Interval)
+			m.usual.addEnded(slowPeriod{link: l, from: m.tick(began), until: m.tick(s.last)})
 		}
 		return normal
 	})
+}
+
+func (u *usualRanges) addEnded(p slowPeriod) {
+	surplus := max(0, len(u.ended)+1-keptEnded)
+	u.ended = append(u.ended[surplus:], p)
+}
+
+// linksByEpisode returns the links to report. A link joins an episode when it has been slow for
+// slowAfter, or at once if it is clearly too slow.
+func (u *usualRanges) linksByEpisode(now time.Time) map[int][]link {
 	episodes := map[int][]link{}
-	for _, l := range slices.SortedFunc(maps.Keys(u.slow), func(a, b link) int { return slices.Compare(a[:], b[:]) }) {
+	byName := func(a, b link) int { return slices.Compare(a[:], b[:]) }
+	for _, l := range slices.SortedFunc(maps.Keys(u.slow), byName) {
 		s := u.slow[l]
-		if s.episode == 0 && (now.Sub(s.since) >= slowAfter || s.P50 > s.Usual.far()) {
+		certain := now.Sub(s.since) >= slowAfter || s.P50 > s.Usual.far()
+		if s.episode == 0 && certain {
 			s.episode = u.episodeFor(l)
 		}
 		if s.episode != 0 {
 			episodes[s.episode] = append(episodes[s.episode], l)
 		}
 	}
-	for _, episode := range slices.Sorted(maps.Keys(episodes)) {
-		f := m.cover(episodes[episode])
-		f.ID, f.Symptom, f.Since = fmt.Sprint("slow ", episode), Slow, now
-		for _, l := range episodes[episode] {
-			s := u.slow[l]
-			if s.since.Before(f.Since) {
-				f.Since = s.since
-			}
-			if s.P50-s.Usual.High > f.RTT-f.Usual.High {
-				f.RTT, f.Usual, f.Samples = s.P50, s.Usual, s.Samples
-			}
+	return episodes
+}
+
+// episodeFinding describes an episode, with the numbers of the link that is furthest above its range.
+func (m *Map) episodeFinding(now time.Time, episode int, links []link) Finding {
+	f := m.cover(links)
+	f.ID = fmt.Sprint("slow ", episode)
+	f.Symptom = Slow
+	f.Since = now
+	for _, l := range links {
+		s := m.usual.slow[l]
+		if s.since.Before(f.Since) {
+			f.Since = s.since
 		}
-		found = append(found, f)
+		if s.P50-s.Usual.High > f.RTT-f.Usual.High {
+			f.RTT = s.P50
+			f.Usual = s.Usual
+			f.Samples = s.Samples
+		}
 	}
-	return found
+	return f
 }
 
 // doubtLinksOf is called when a host of that group is first named as slow. Its probes may be all
@@ -237,7 +191,9 @@ func (u *usualRanges) doubtLinksOf(group string) {
 // episodeFor returns the newest episode that began at about the same time as l or has one of its groups, or a new one.
 func (u *usualRanges) episodeFor(l link) (episode int) {
 	for other, s := range u.slow {
-		if s.since.Sub(u.slow[l].since).Abs() < slowAfter || slices.Contains(other[:], l[0]) || slices.Contains(other[:], l[1]) {
+		together := s.since.Sub(u.slow[l].since).Abs() < slowAfter
+		sharesGroup := slices.Contains(other[:], l[0]) || slices.Contains(other[:], l[1])
+		if together || sharesGroup {
 			episode = max(episode, s.episode)
 		}
 	}
@@ -270,63 +226,8 @@ func (m *Map) cover(links []link) Finding {
 		if slices.Contains(b, l[0]) {
 			l[0], l[1] = l[1], l[0]
 		}
-		a, b = append(a, l[0]), append(b, l[1])
+		a = append(a, l[0])
+		b = append(b, l[1])
 	}
 	return Finding{Kind: Link, Where: m.widest(a), Other: m.widest(b)}
 }
-
-// findSlowHosts names hosts that answer far later than is usual for their groups, because one host does not move the
-// median of a link. It overwrites probes.
-func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
-	probes = slices.DeleteFunc(probes, func(o observed) bool { return o.bad })
-	usual := func(o observed) Range { return m.usual.ranges[linkOf(o.prober.Group, o.target.Group)] }
-	quick := probelog.Code(Range{}.far()) // below this no look-up is needed
-	isSlow := func(o observed) bool {
-		return o.value >= quick && usual(o).High > 0 && probelog.RTT(o.value) > usual(o).far()
-	}
-	wasQuick := func(s *source) bool { // a host that was always slow is only far away
-		var oldest tally
-		for _, p := range s.sent[:min(len(s.sent), slowSamples)] {
-			if target := m.byHash[p.peer]; target != nil && p.result == probelog.First {
-				oldest.add(isSlow(observed{probe: p, prober: s, target: target}))
-			}
-		}
-		return distantOdds*oldest.bad < oldest.all
-	}
-	// Without a range a long round trip is no evidence. If it counted as quick, the hosts whose
-	// links have ranges would stand out in a slow network.
-	probes = slices.DeleteFunc(probes, func(o observed) bool { return o.value >= quick && usual(o).High == 0 })
-	for i, o := range probes {
-		probes[i].bad = isSlow(o)
-	}
-	for _, s := range m.sources {
-		s.slow = s.slow && m.alerts[slowHostID(s)] != nil
-	}
-	for range maxFindings {
-		f, ok := m.likeliest(probes)
-		if !ok {
-			break
-		}
-		var during []observed
-		during, probes = f.divide(probes)
-		if f.Kind != Host || count(during).bad < slowSamples || count(during).share() < slowHostShare {
-			continue
-		}
-		host := m.byName[f.Where[0].Member]
-		host.slow = wasQuick(host)
-		if !host.slow {
-			continue
-		}
-		if m.alerts[slowHostID(host)] == nil {
-			m.usual.doubtLinksOf(host.Group)
-		}
-		f.ID, f.Symptom, f.Since = slowHostID(host), Slow, m.time(during[0].at)
-		slow := slices.DeleteFunc(during, func(o observed) bool { return !o.bad })
-		slices.SortFunc(slow, func(a, b observed) int { return cmp.Compare(a.value, b.value) })
-		f.RTT, f.Usual, f.Samples = probelog.RTT(slow[len(slow)/2].value), usual(slow[len(slow)/2]), len(slow)
-		found = append(found, f)
-	}
-	return found
-}
-
-func slowHostID(s *source) string { return "slow host " + human.Name(s.Name) }

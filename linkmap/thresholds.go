@@ -23,6 +23,9 @@ import "time"
 //   - lowestBase, networkBase and cutLoss rise in this order.
 //   - maxGroups fit into a Matrix.
 
+// quarters divides the factors that are given in quarters.
+const quarters = 4
+
 // What is fetched.
 const (
 	defaultRate = 256_000 // bytes a second
@@ -141,6 +144,10 @@ const (
 	cutLoss   = 0.8
 	cutProbes = 2 * fewestBad
 
+	// A member logs two received pings in a ProbeInterval at most. From fullLogQuarters/quarters on,
+	// its log may have left one out.
+	fullLogQuarters = 7
+
 	// fewestLegs is how many lost packets are needed to name a direction. With equal loss in both
 	// directions, all of them go the same way once in 500 times.
 	fewestLegs = 10
@@ -162,10 +169,11 @@ const (
 	shortestSlot = 2 * time.Second
 	fewestSlots  = 12
 
-	// A range needs fewestMedians. It is wider than they are by rangePercent and rangeMargin, but
-	// begins no lower than the lowest divided by lowDivisor.
+	// A range needs fewestMedians. It goes from lowQuarters of the lowest to highQuarters of the
+	// highest, plus rangeMargin on each side. It begins no lower than the lowest divided by lowDivisor.
 	fewestMedians = 3
-	rangePercent  = 25
+	lowQuarters   = 3
+	highQuarters  = 5
 	rangeMargin   = 200 * time.Microsecond
 	lowDivisor    = 2
 
@@ -213,7 +221,8 @@ const (
 	peerSamples    = 5  // round trips that a range needs
 
 	// The range of a round trip reaches peerDeviations to each side. Upwards it reaches at least
-	// RTT/peerSpread and peerMargin.
+	// RTT/peerSpread and peerMargin. It begins no lower than RTT/peerLowDivisor.
+	peerLowDivisor = 2
 	peerDeviations = 4
 	peerSpread     = 2
 	peerMargin     = time.Millisecond

@@ -5,8 +5,49 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/probelog"
 )
+
+// Range is where the median round trip usually lies.
+type Range struct {
+	Low  time.Duration `json:"low_ns"`
+	High time.Duration `json:"high_ns"`
+}
+
+func (r Range) String() string { return human.Duration(r.Low) + " to " + human.Duration(r.High) }
+
+// rangeOf returns the range of the medians without the highest, a little widened. It ignores zeros,
+// and is zero with too few medians.
+func rangeOf(medians []time.Duration) Range {
+	medians = slices.DeleteFunc(medians, func(d time.Duration) bool { return d == 0 })
+	if len(medians) < fewestMedians {
+		return Range{}
+	}
+	slices.Sort(medians)
+	lowest := medians[0]
+	highest := medians[len(medians)-2]
+	return Range{
+		Low:  max(lowest*lowQuarters/quarters-rangeMargin, lowest/lowDivisor),
+		High: highest*highQuarters/quarters + rangeMargin,
+	}
+}
+
+// far returns the round trip that is clearly too slow. A link above it is reported without waiting for slowAfter.
+func (r Range) far() time.Duration { return farAbove(r.High) }
+
+func farAbove(rtt time.Duration) time.Duration { return farFactor*rtt + farMargin }
+
+// usualRanges knows the usual range of each link, and which links have left it.
+type usualRanges struct {
+	ranges   map[link]Range // replaced, never modified
+	learned  time.Time
+	slot     time.Duration // the time that each median covers
+	outdated bool          // older probes were fetched after ranges was computed
+	slow     map[link]*slowLink
+	episodes int
+	ended    []slowPeriod // the last keptEnded
+}
 
 // linkSlot has the round trips of one link in one slot of the history.
 type linkSlot struct {
@@ -23,20 +64,21 @@ type linkSlot struct {
 func (m *Map) learnUsual(now time.Time) {
 	u := &m.usual
 	if !u.outdated && now.Sub(u.learned) < u.slot {
-		return
+		return // no older probes have arrived, and no new slot is complete
 	}
 	oldest := m.oldestProbe(now)
 	history := now.Sub(m.time(oldest))
 	u.slot = min(max(history/fewestSlots, shortestSlot), longestSlot)
 
+	// A link that has no round trips left is forgotten, unless a slow host is the reason.
 	ranges := m.rangesOfSlowHosts()
 	for l, slots := range m.slotsByLink(now, oldest) {
-		ranges[l] = u.ranges[l]
 		if u.keepsRange(now, l) {
+			ranges[l] = u.ranges[l]
 			continue
 		}
-		slots = beforeRise(slots, m.tick(now.Add(-newNormal)))
-		ranges[l] = cmp.Or(rangeOfSlots(slots), u.ranges[l]) // too few slots change nothing
+		healthy := beforeRise(slots, m.tick(now.Add(-newNormal)))
+		ranges[l] = cmp.Or(rangeOfSlots(healthy), u.ranges[l]) // with too few slots the range stays
 	}
 	u.ranges = ranges
 	u.learned = now
@@ -108,14 +150,15 @@ func (m *Map) slotsByLink(now time.Time, oldest tick) map[link][]linkSlot {
 				continue
 			}
 			l := groups.linkAt(i)
-			found := slots[l]
+			if _, known := slots[l]; !known {
+				slots[l] = nil // even without a slot, the link must not be forgotten
+			}
 			if wasSlow[l] {
 				codes[i] = codes[i][:0]
 			} else if len(codes[i]) >= medianSamples {
-				found = append(found, slotOf(from, codes[i]))
+				slots[l] = append(slots[l], slotOf(from, codes[i]))
 				codes[i] = codes[i][:0]
 			}
-			slots[l] = found
 		}
 	}
 	return slots
