@@ -17,7 +17,9 @@ const (
 	// maxStreams bounds the streams in progress. A member has one at a time, so a silent tenth of 2,000 leaves some free.
 	maxStreams = 256
 
-	// A dial may take a fifth of TCPTimeout, or shortDial if that is longer, because newer messages wait behind it.
+	// A dial may take 1/dialShare of TCPTimeout, or shortDial if that is longer, because newer
+	// messages wait behind it.
+	dialShare = 5
 	shortDial = 2 * time.Second
 )
 
@@ -36,7 +38,8 @@ func (c *Channel) pushStream(name string, body []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := &c.backlog
-	q, total := b.members[name], b.bytes+cost(body)
+	q := b.members[name]
+	total := b.bytes + cost(body)
 	exceedsShare := q != nil && (total > maxBacklog/2 || q.bytes+cost(body) > maxMemberBacklog)
 	if total > maxBacklog || exceedsShare {
 		return errBacklogFull
@@ -65,7 +68,8 @@ func (c *Channel) streamLoop() {
 	for b.turns.Len() > 0 {
 		name := b.turns.Pop()
 		q := b.members[name]
-		body, waiting := *q.First(), q.Len()
+		body := *q.First()
+		waiting := q.Len()
 		c.mu.Unlock()
 		done := c.sendFirst(name, body, waiting)
 		c.mu.Lock()
@@ -90,7 +94,7 @@ func (c *Channel) sendFirst(name string, body []byte, waiting int) (done int) {
 	d, err := c.route(name) // the member may have moved, or closed its channel
 	if err == nil {
 		timeout := c.slot.Streams.Timeout()
-		err = c.slot.Streams.SendLayer(c.ctx, d.To, d.Sealing, min(timeout, max(timeout/5, shortDial)), body)
+		err = c.slot.Streams.SendLayer(c.ctx, d.To, d.Sealing, min(timeout, max(timeout/dialShare, shortDial)), body)
 	}
 	if err == nil {
 		return 1
