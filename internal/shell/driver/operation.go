@@ -86,7 +86,8 @@ func (d *Driver) Measure(ctx context.Context, ping Operation) (swim.Completion, 
 func (d *Driver) MeasureAll(ctx context.Context, pings []Operation, pause time.Duration) ([]swim.Completion, error) {
 	ctx, cancel := d.life.Bind(ctx)
 	defer cancel()
-	ends, errs := make([]swim.Completion, len(pings)), make([]error, len(pings))
+	ends := make([]swim.Completion, len(pings))
+	errs := make([]error, len(pings))
 	var waits sync.WaitGroup
 	began := time.Now()
 	for i, ping := range pings {

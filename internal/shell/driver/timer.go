@@ -35,7 +35,8 @@ func (d *Driver) Run(p Program, timer wait.Timer) {
 	}
 	defer d.Suspend()
 	defer d.out.Problems() // resets the gauges, which outlive the node
-	reported, examined := time.Now(), time.Now()
+	reported := time.Now()
+	examined := time.Now()
 	sel := selection{survey: d.survey}
 	busy := map[swim.Endpoint]bool{}
 	for d.wakeup.timer.Wait() {
@@ -62,11 +63,15 @@ func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) 
 	last := d.clock.base
 	d.clock.base = time.Now()
 	d.wakeup.fired(last, d.clock.base)
-	woken, counts, laneAcks := d.clock.base, d.swim.Counts(), d.swim.TakeLaneAcks()
+	woken := d.clock.base
+	counts := d.swim.Counts()
+	laneAcks := d.swim.TakeLaneAcks()
 	d.mu.Unlock()
 	params := d.settings.Params()
 	if sel.stale(woken, counts) {
-		sel.Selection, sel.at, sel.counts = p.SelectNodes(sel.survey), woken, counts
+		sel.Selection = p.SelectNodes(sel.survey)
+		sel.at = woken
+		sel.counts = counts
 	}
 	d.askZones(p)
 	backlog := p.Backlog(laneAcks)
