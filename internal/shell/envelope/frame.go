@@ -165,7 +165,8 @@ func (f *Frames) sealWhole(out *Outgoing, frame []byte) ([]byte, error) {
 
 // sealParts encrypts a frame in version 2.
 func (f *Frames) sealParts(key *seal.RingKey, plain []byte) ([]byte, error) {
-	c, n := f.chain, seal.FrameLen(len(plain))
+	c := f.chain
+	n := seal.FrameLen(len(plain))
 	if n > wire.MaxCiphertext {
 		return nil, reason.MessageTooLarge(n, wire.MaxCiphertext)
 	}

@@ -31,17 +31,21 @@ func (b *Buffers) ownCipher() *seal.Cipher {
 // WrapPacket allocates just as much as the packet needs, because a custom transport may keep
 // it. labelled is the length of the label header.
 func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datagram) (framed []byte, labelled int, err error) {
-	out, checksum := c.settings.Outgoing(), d.Checksum
+	out := c.settings.Outgoing()
+	checksum := d.Checksum
 	key, version2, err := out.packetKey(d)
 	if err != nil {
 		return nil, 0, err
 	}
 	labelled = len(c.labelHeader)
-	start, size := labelled, c.packetOverhead(len(parts), checksum) // start is where the plaintext begins
+	start := labelled // where the plaintext begins
+	size := c.packetOverhead(len(parts), checksum)
 	if version2 {
-		start, size = start+seal.HeaderLen, size+seal.Overhead
+		start += seal.HeaderLen
+		size += seal.Overhead
 	} else if key != nil {
-		start, size = start+seal.OldHeaderLen, size+seal.OldOverhead(out.Version)
+		start += seal.OldHeaderLen
+		size += seal.OldOverhead(out.Version)
 	}
 	for _, part := range parts {
 		size += len(part)
@@ -89,7 +93,8 @@ func (c *Codec) WrapPlain(msg []byte, checksum bool) (framed []byte, labelled in
 	if !c.settings.Plain() {
 		return nil, 0
 	}
-	labelled, body := len(c.labelHeader), c.packetOverhead(1, checksum)
+	labelled = len(c.labelHeader)
+	body := c.packetOverhead(1, checksum)
 	framed = c.slab.cut(body + wire.UserHeaderLen + len(msg))
 	if labelled > 0 {
 		copy(framed, c.labelHeader)
