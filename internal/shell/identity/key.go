@@ -38,7 +38,8 @@ func ParseKey(text string) (ed25519.PrivateKey, error) {
 		if key, ok := key.(ed25519.PrivateKey); ok {
 			return key, nil
 		}
-		otherAlgorithm = otherAlgorithm || err == nil || block.Type == "RSA PRIVATE KEY" || block.Type == "EC PRIVATE KEY"
+		isOtherKey := err == nil || block.Type == "RSA PRIVATE KEY" || block.Type == "EC PRIVATE KEY"
+		otherAlgorithm = otherAlgorithm || isOtherKey
 	}
 	switch has := func(kind string) bool { return strings.Contains(text, "-----BEGIN "+kind) }; {
 	case has("OPENSSH"), strings.HasPrefix(text, "ssh-"):

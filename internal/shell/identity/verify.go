@@ -84,10 +84,10 @@ func (id *Identity) verify(a *wire.Alive, limit *rate.Limiter) bool {
 // check returns a reason.IdentityError if the credential in a record is wrong.
 func (id *Identity) check(a *wire.Alive) error {
 	c, ok := wire.CredentialOf(a.Vsn)
+	malformed := a.Port == 0 || len(a.Node) > swim.MaxNameLen || len(a.Meta) > swim.MaxMeta
 	switch authorities := id.authorities; {
 	case ok && c.Signature == nil:
-	case !ok || a.Port == 0 || len(a.Node) > swim.MaxNameLen || len(a.Meta) > swim.MaxMeta,
-		!ed25519.Verify(c.Key, wire.AliveStatement(id.label, a, c), c.Signature):
+	case !ok, malformed, !ed25519.Verify(c.Key, wire.AliveStatement(id.label, a, c), c.Signature):
 		return reason.IdentityError(reason.Signature)
 	case c.Certificate != nil && len(authorities) > 0 && !Certified(authorities, id.label, a.Node, c):
 		return reason.IdentityError(reason.Authority)
