@@ -125,7 +125,9 @@ const burst = 4
 // Shutdown waits for the callback in progress, but only life.Grace, because it may be the caller of Shutdown.
 func (b *Inbox) deliverNext() {
 	defer b.life.LeaveWork()
-	self, started, more := stacktrace.Current(), uint64(0), false
+	self := stacktrace.Current()
+	var started uint64
+	more := false
 	defer func() {
 		if more {
 			b.Deliver()

@@ -58,7 +58,8 @@ func (b *Inbox) release() {
 
 // pushHold needs the lock of the message queue.
 func (b *Inbox) pushHold(held int) {
-	q, after := &b.messages, b.events.progress.Last()
+	q := &b.messages
+	after := b.events.progress.Last()
 	if !q.stopped {
 		q.held.queue.Push(hold{calls: held, behind: q.taken + uint64(q.queue.Len()), after: after})
 		q.held.count += held

@@ -131,7 +131,9 @@ func (b *Inbox) readsAhead() bool {
 	}
 	q := &b.events
 	q.mu.Lock()
-	unseen, inVain, callback := q.unseen.Load(), q.vainWaits.likely(), q.callback
+	unseen := q.unseen.Load()
+	inVain := q.vainWaits.likely()
+	callback := q.callback
 	limit := q.vainWaits.limit(configured)
 	published := b.view.nextChange()
 	q.mu.Unlock()

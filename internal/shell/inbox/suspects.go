@@ -30,7 +30,8 @@ const reactionTime = 10 * time.Second
 
 func (s *suspects) noteEvent() {
 	s.events++
-	s.lastEvent, s.readsAtEvent = time.Now(), s.reads
+	s.lastEvent = time.Now()
+	s.readsAtEvent = s.reads
 }
 
 // note records a notice that is published.
@@ -59,7 +60,12 @@ func (s *suspects) needsEvent(n *swim.Notice) bool {
 		return false
 	}
 	began, ok := s.byName[n.Node.Name]
-	return ok && s.reads > began.reads && (began.woken || s.events > began.events)
+	if !ok {
+		return false
+	}
+	wasRead := s.reads > began.reads
+	hadEvent := began.woken || s.events > began.events
+	return wasRead && hadEvent
 }
 
 // WithoutSuspicion returns n, or for a suspect a copy that is alive.

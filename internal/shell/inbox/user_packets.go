@@ -46,7 +46,9 @@ const handoffSlack = 2048
 // Messages queues user messages. It copies them, unless given says that each
 // has memory of its own, which nobody uses again. sender has sent the last one.
 func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
-	depth, q, after := b.settings.Depth(), &b.messages, b.events.progress.Last()
+	depth := b.settings.Depth()
+	q := &b.messages
+	after := b.events.progress.Last()
 	queued := 0
 	q.mu.Lock()
 	if q.stopped {
@@ -135,7 +137,8 @@ func (b *Inbox) messageLoop() {
 // do not look like one that blocks.
 func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 	b.life.Call("NotifyMsg", "", time.Now(), func() {
-		after, checks := msgs[0].after, b.life.Checks()
+		after := msgs[0].after
+		checks := b.life.Checks()
 		for len(msgs) > 0 && msgs[0].after == after && b.life.Checks() == checks {
 			switch {
 			case b.life.Closing():
@@ -189,7 +192,9 @@ func (q *messageQueue) take(hand *batch, events *wait.Progress) int {
 func (q *messageQueue) stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.stopped, q.bytes, q.held = true, 0, heldCalls{}
+	q.stopped = true
+	q.bytes = 0
+	q.held = heldCalls{}
 	q.queue.Clear()
 	q.progress.Stop()
 }
