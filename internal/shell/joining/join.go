@@ -67,7 +67,8 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 	}
 	outcomes := make([]seedOutcome, len(existing))
 	for r := range c.all {
-		err, outcome := r.err, &outcomes[r.task.position[0]]
+		err := r.err
+		outcome := &outcomes[r.task.position[0]]
 		if err == nil && r.task.resolved {
 			resident := r.remote.ResidentAt(r.task.to)
 			err = j.pushPull.JudgeAndMerge(r.remote)
@@ -271,7 +272,8 @@ func (c *call) fail(task joinTask, err error) {
 	err = withAdvice(task.arg, task.resolved, err)
 	f := joinFailure{task.position, Failure{Address: task.arg, Unresolved: true, Err: err}}
 	if task.resolved {
-		f.Address, f.Unresolved = task.to.String(), false
+		f.Address = task.to.String()
+		f.Unresolved = false
 		c.joiner.report.Log.Write(logs.JoinFailed, f.Address, err)
 	} else {
 		c.joiner.report.Log.Write(logs.ResolveFailed, f.Address, err)

@@ -35,10 +35,12 @@ func (j *Joiner) LookupSeeds(ctx context.Context, existing []string) (isMember m
 	for i, arg := range existing {
 		if len(found[i]) == 0 {
 			ip, _ := resolve.IPAddress(arg, j.settings.Port())
-			args, addrs = append(args, arg), append(addrs, ip)
+			args = append(args, arg)
+			addrs = append(addrs, ip)
 		}
 		for _, to := range found[i] {
-			args, addrs = append(args, joinArgument(to)), append(addrs, to.Addr)
+			args = append(args, joinArgument(to))
+			addrs = append(addrs, to.Addr)
 		}
 	}
 	var occupied map[netip.AddrPort]bool
