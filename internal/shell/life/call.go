@@ -106,7 +106,8 @@ func (l *Life) enterCall(method, about string, began time.Time) (place int, ok b
 	if last := len(c.free) - 1; last >= 0 {
 		place, c.free = c.free[last], c.free[:last]
 	} else {
-		place, c.running = len(c.running), append(c.running, call{})
+		place = len(c.running)
+		c.running = append(c.running, call{})
 	}
 	c.running[place] = call{method: method, about: about, began: began}
 	if !c.watched {
