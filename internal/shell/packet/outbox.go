@@ -117,8 +117,11 @@ func (s *Sender) pushPacket(p *outPacket) error {
 		return errOutboxFull
 	}
 	if o.leftBytes > 0 {
-		if w := o.writerTo(&p.route); w != nil && w.left.bytes > 0 && (w.left.bytes+cost > outboxWriterBytes || o.leftBytes+cost > outboxBytes) {
-			return errOutboxFull
+		if w := o.writerTo(&p.route); w != nil && w.left.bytes > 0 {
+			writerIsFull := w.left.bytes+cost > outboxWriterBytes
+			if writerIsFull || o.leftBytes+cost > outboxBytes {
+				return errOutboxFull
+			}
 		}
 	}
 	p.tick = o.tick

@@ -62,7 +62,8 @@ func (r *Reader) useIfFresh(body []byte) {
 	if r.guard == nil {
 		r.guard = new(replayGuard)
 	}
-	g, now := r.guard, r.codec.Sealer.Now()
+	g := r.guard
+	now := r.codec.Sealer.Now()
 	g.sessions.Max = sessionsPerMember*r.inbox.NumMembers() + spareSessions
 	switch verdict := g.sessions.Judge(now, &r.Header); {
 	case verdict == seal.Replay:
@@ -83,7 +84,8 @@ func (r *Reader) useIfFresh(body []byte) {
 // useDoubtful handles the harmless messages of a packet that may be a recording: see
 // core.Core.HandleDoubtful. It returns where the sender can be reached.
 func (r *Reader) useDoubtful(body []byte) (sender swim.Endpoint) {
-	r.doubtful, sender = true, *r.sender()
+	sender = *r.sender()
+	r.doubtful = true
 	r.use(body)
 	for _, in := range r.doubted {
 		r.driver.Step(func(s *core.Core, now time.Time) { sender = s.HandleDoubtful(now, in) })
@@ -152,7 +154,8 @@ func (r *Reader) hold(body []byte, sender swim.Endpoint) {
 		p.challenged = sender
 		r.driver.Step(func(s *core.Core, _ time.Time) { s.Challenge(sender) })
 	}
-	g.held, g.heldBytes = append(g.held, p), g.heldBytes+len(body)
+	g.held = append(g.held, p)
+	g.heldBytes += len(body)
 }
 
 // trimHeld drops the packets that have waited too long, or for which there is no room.
@@ -183,7 +186,8 @@ func (r *Reader) takeProof(now seal.Time, quoted []byte) {
 		r.drop(reason.Replay, errReplay)
 		return
 	}
-	g, session := r.guard, r.Header.Session()
+	g := r.guard
+	session := r.Header.Session()
 	g.sessions.Prove(now, &r.Header, (*seal.Header)(quoted))
 	if skew := (time.Duration(r.Header.Time()-now.Unix) * time.Second).Abs(); skew > seal.MaxAge*time.Second {
 		r.report.Log.Write(logs.ClocksDiffer, *r.sender(), skew)

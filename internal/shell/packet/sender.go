@@ -136,10 +136,12 @@ func (s *Sender) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte,
 	// packet that is too long may be lost, and with it the ping or ack.
 	for len(p.rest) > 0 {
 		// A message that is longer than a packet, or than a part may be, goes alone.
-		n, left := 0, s.settings.Room()
+		n := 0
+		left := s.settings.Room()
 		for n < len(p.rest) && n < wire.MaxCompoundParts {
 			size := len(p.rest[n]) + wire.CompoundPartLen
-			if n > 0 && (size > left || len(p.rest[n]) > wire.MaxPartLen || len(p.rest[0]) > wire.MaxPartLen) {
+			tooLongForPart := len(p.rest[n]) > wire.MaxPartLen || len(p.rest[0]) > wire.MaxPartLen
+			if n > 0 && (size > left || tooLongForPart) {
 				break
 			}
 			left -= size
@@ -174,7 +176,11 @@ func (s *Sender) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) {
 		size += wire.UserHeaderLen + len(msg)
 	}
 	p.underHalfFull = size > 0 && size < room/2 // otherwise more broadcasts may wait, or one that is too long
-	p.repeats = d.Gossip && size > 0 && s.recent.sent(msgs) && !d.Optional
+	p.repeats = false
+	if d.Gossip && size > 0 {
+		allRepeats := s.recent.sent(msgs) // an optional packet counts as a transmission too
+		p.repeats = allRepeats && !d.Optional
+	}
 	if cap(p.userMsgs) < size {
 		p.userMsgs = make([]byte, 0, size) // it must not grow later, because p.parts points into it
 	}
@@ -294,7 +300,8 @@ type stopwatch struct {
 func (w *stopwatch) start() {
 	w.calls++
 	if w.stale && !w.together {
-		w.began, w.stale = time.Now(), false
+		w.began = time.Now()
+		w.stale = false
 	}
 }
 
