@@ -87,7 +87,9 @@ func (e *Exchanger) converse(c *stream.Conn, x *core.Comparison, first *Remote) 
 			return err
 		}
 		if in.sync.Kind == wire.SyncLast {
-			in.Asked, in.from, in.host = true, first.from, first.host
+			in.Asked = true
+			in.from = first.from
+			in.host = first.host
 			e.Merge(in)
 		}
 		if sync.Kind == 0 {
@@ -157,8 +159,11 @@ func (e *Exchanger) answerTurn(c *stream.Conn, x *core.Comparison, in *Remote) (
 		return false, err
 	}
 	if hello := in.sync; hello.Kind == wire.SyncHello {
-		if hello.User && x.Ended != swim.TooDifferent && (len(hello.Digest) == 0 || !bytes.Equal(hello.Digest, e.program.StateDigest())) {
-			out.user, sync.User = e.program.LocalState(false), len(hello.Digest) > 0
+		carriesState := hello.User && x.Ended != swim.TooDifferent // or whole tables will bring it
+		hasDigest := len(hello.Digest) > 0
+		if carriesState && (!hasDigest || !bytes.Equal(hello.Digest, e.program.StateDigest())) {
+			out.user = e.program.LocalState(false)
+			sync.User = hasDigest
 		}
 		c.Stream().SetDeadline(time.Now().Add(e.streams.Timeout())) // for all the rest
 	}

@@ -95,7 +95,9 @@ func (e *Exchanger) ReportMerger(remote *Remote) {
 
 // Merge merges the other node's table. When it returns, the events of the merge are in the queue.
 func (e *Exchanger) Merge(remote *Remote) {
-	origin, members, two := core.Origin{}, 0, false
+	var origin core.Origin
+	var members int
+	var two bool
 	var ownPart []swim.Endpoint
 	e.driver.Step(func(s *core.Core, now time.Time) {
 		origin, members = s.BeginMerge(remote.host, remote.Asked && remote.Join, remote.sample, remote.count())
@@ -118,7 +120,8 @@ func (e *Exchanger) Merge(remote *Remote) {
 	var alive wire.Alive // one for all records, because the call of the program makes it escape
 	remote.batches(true, func(states []wire.NodeState) bool {
 		if e.identity != nil {
-			states, own = e.identity.CheckStates(origin, states, remote.Asked, own), false
+			states = e.identity.CheckStates(origin, states, remote.Asked, own)
+			own = false
 		}
 		states = slices.DeleteFunc(states, func(state wire.NodeState) bool {
 			if !asked || swim.State(state.State) != swim.Alive {

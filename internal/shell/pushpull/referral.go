@@ -58,7 +58,9 @@ func (e *Exchanger) followReferral(ctx context.Context, answer *Remote) *Remote 
 		e.report.Log.Write(logs.ReferralFailed, referral.Member.Name, err, referral.Member)
 		return nil
 	}
-	table.user, table.cluster, table.Join = answer.user, answer.cluster, answer.Join
+	table.user = answer.user
+	table.cluster = answer.cluster
+	table.Join = answer.Join
 	table.referrer = referral.Seed.Name
 	return table
 }

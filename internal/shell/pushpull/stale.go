@@ -10,13 +10,16 @@ import (
 // fromLoneNode reports whether the sender of a request may have no other source of members: it joins, or follows a referral.
 func (s *Remote) fromLoneNode() bool { return s.count() <= 1 }
 
+// confirmMembers takes at most 1/confirmShare of TCPTimeout, because the dialer waits for its answer.
+const confirmShare = 4
+
 // confirmMembers precedes the answer to such a node: see core.Core.PingStale.
 func (e *Exchanger) confirmMembers() {
 	began := time.Now()
 	for pause := time.Millisecond; ; pause *= 2 {
 		var patience time.Duration
 		e.driver.Step(func(s *core.Core, now time.Time) { patience = s.PingStale(now) })
-		left := min(patience, e.streams.Timeout()/4) - time.Since(began)
+		left := min(patience, e.streams.Timeout()/confirmShare) - time.Since(began)
 		if left <= 0 || !wait.Sleep(e.life.Context(), min(pause, left)) {
 			return
 		}

@@ -184,7 +184,8 @@ func readStates(c *stream.Conn, n int, s *Remote) error {
 		// b lies behind the last state, unless c has begun a new buffer.
 		if last := len(s.nodes) - 1; last >= 0 && adjoin(s.nodes[last].bytes, b) {
 			run := &s.nodes[last]
-			run.bytes, run.n = run.bytes[:len(run.bytes)+len(b)], run.n+1
+			run.bytes = run.bytes[:len(run.bytes)+len(b)]
+			run.n++
 		} else {
 			s.nodes = append(s.nodes, encodedStates{b, 1})
 		}
