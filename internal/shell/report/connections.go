@@ -50,7 +50,8 @@ func (c *Connections) UseTLS() {
 func (c *Connections) Reached() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.reached, c.inbound = time.Now(), finding{}
+	c.reached = time.Now()
+	c.inbound = finding{}
 }
 
 // ReachedWithin tells blocked UDP from a wrong address. Only in the first case do the members' pings arrive over streams.
@@ -90,7 +91,10 @@ func (c *Connections) Synced(member string, only bool, err error) {
 func (c *Connections) Forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.inbound, c.outbound, c.sync, c.failedSync = finding{}, finding{}, finding{}, ""
+	c.inbound = finding{}
+	c.outbound = finding{}
+	c.sync = finding{}
+	c.failedSync = ""
 }
 
 // Findings says why TCP seems blocked, and why push/pulls fail. Each may be empty.

@@ -148,9 +148,15 @@ func (r *Reporter) reportLostPackets(member string, now time.Time, t Table) {
 		r.Log.Write(logs.OldSealingMember, member)
 	} else if r.recently(&r.accused, now) && !r.Connections.ReachedWithin(r.settings.PushPullInterval()) {
 		r.Log.Write(logs.Unreachable, r.settings.Address())
-	} else if now.Sub(r.created) > 3*r.settings.PushPullInterval()/2 { // before that it cannot have heard of them
+	} else if now.Sub(r.created) > timeToHear(r.settings.PushPullInterval()) {
 		r.Log.Write(logs.NoPackets, member)
 	}
+}
+
+// timeToHear returns how long a new node needs until a push/pull has told it of accusations.
+func timeToHear(pushPullInterval time.Duration) time.Duration {
+	const halfIntervals = 3
+	return halfIntervals * pushPullInterval / 2
 }
 
 var errVersions = errors.New("its protocol versions contradict each other or are missing")
