@@ -118,7 +118,8 @@ func (c *Conn) ReadType() (wire.Type, error) {
 // the next frame are buffered. The exception is the handshake of version 2: see Conn.behind.
 func (c *Conn) NextFrame() {
 	c.buf = c.behind
-	c.read, c.all = len(c.buf), false
+	c.read = len(c.buf)
+	c.all = false
 }
 
 // decrypt replaces an encrypted frame in c.buf by its plaintext, which is not empty.
