@@ -33,7 +33,8 @@ type Path struct {
 
 // String returns the result as a sentence.
 func (p Path) String() string {
-	from, to := human.Name(p.From), human.Name(p.To)
+	from := human.Name(p.From)
+	to := human.Name(p.To)
 	switch {
 	case p.ReachedBy != "":
 		return fmt.Sprintf("this node cannot reach %s, but %s can", from, human.Name(p.ReachedBy))
@@ -96,7 +97,8 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 		p.Answered = len(toB)
 		if p.Answered > 0 {
 			slices.Sort(toB)
-			p.RTT, p.Spread = max(time.Microsecond, toB[0]-slices.Min(toA)), toB[len(toB)/2]-toB[0]
+			p.RTT = max(time.Microsecond, toB[0]-slices.Min(toA))
+			p.Spread = toB[len(toB)/2] - toB[0]
 		}
 	}
 	return p, err

@@ -214,7 +214,8 @@ func (q *TransmitLimitedQueue) GetBroadcasts(overhead, limit int) [][]byte {
 		msgs = append(msgs, e.Value.msg)
 		if q.queue.Sent(e, transmits) {
 			q.unlist(e)
-			*last, last = e, &e.Next
+			*last = e
+			last = &e.Next
 		}
 	}
 	q.mu.Unlock()

@@ -630,7 +630,8 @@ func (c *Config) Clone() *Config {
 	clone.CIDRsAllowed = slices.Clone(c.CIDRsAllowed)
 	for i := range clone.CIDRsAllowed {
 		n := &clone.CIDRsAllowed[i]
-		n.IP, n.Mask = slices.Clone(n.IP), slices.Clone(n.Mask)
+		n.IP = slices.Clone(n.IP)
+		n.Mask = slices.Clone(n.Mask)
 	}
 	return &clone
 }

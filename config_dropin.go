@@ -49,7 +49,8 @@ func (c *Config) HideRestarts() {
 		return
 	}
 	c.hiding = restartHiding{on: true, tolerance: c.usualRestart()}
-	c.RestartTolerance, c.FlapHold = cmp.Or(c.RestartTolerance, c.hiding.tolerance), cmp.Or(c.FlapHold, -1)
+	c.RestartTolerance = cmp.Or(c.RestartTolerance, c.hiding.tolerance)
+	c.FlapHold = cmp.Or(c.FlapHold, -1)
 }
 
 func (c *Config) usualRestart() time.Duration {

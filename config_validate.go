@@ -91,7 +91,8 @@ func (v *validator) complain(field string, value any, format string, args ...any
 // complainVerbatim is complain without the prefix, for the texts of v0.7.0.
 func (v *validator) complainVerbatim(field string, value any, format string, args ...any) {
 	err := &ConfigError{Field: field, Value: value, Err: fmt.Errorf(format, args...)}
-	v.errs, v.fatal = append(v.errs, err), append(v.fatal, err)
+	v.errs = append(v.errs, err)
+	v.fatal = append(v.fatal, err)
 }
 
 func (v *validator) versions() {

@@ -82,7 +82,8 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	if err != nil {
 		return nil, err
 	}
-	metrics, p := meter.New(conf.MetricLabels), &program{config: conf}
+	metrics := meter.New(conf.MetricLabels)
+	p := &program{config: conf}
 	p.life = life.New(log, metrics, p.consequence)
 	if _, aware := transport.(NodeAwareTransport); !aware {
 		log.Write(logs.TransportUnaware)
@@ -169,7 +170,9 @@ func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metr
 		MembersWait:    func() time.Duration { return c.MembersWait },
 		HideSuspicions: func() bool { return c.HideSuspicions },
 	}, p, p.startup, self, l, r)
-	m.report, m.driver, m.inbox = r, d, b
+	m.report = r
+	m.driver = d
+	m.inbox = b
 	m.channel = &channel.Slot{Driver: d, Report: r, Life: l}
 
 	var verifier packet.Verifier
@@ -213,8 +216,18 @@ func afterStartup(s *core.Core, now time.Time) {
 
 // outputs says which part carries out which effect of a step.
 func (m *Memberlist) outputs() driver.Outputs {
-	c, l, r, d, b, id := m.config, m.life, m.report, m.driver, m.inbox, m.identity
-	sender, streams, pushPull, joiner, watches, slot := m.sender, m.streams, m.pushPull, m.joiner, m.own.watches, m.channel
+	c := m.config
+	l := m.life
+	r := m.report
+	d := m.driver
+	b := m.inbox
+	id := m.identity
+	sender := m.sender
+	streams := m.streams
+	pushPull := m.pushPull
+	joiner := m.joiner
+	watches := m.own.watches
+	slot := m.channel
 	return driver.Outputs{
 		Problems:  m.examiner().publish,
 		CloseWire: streams.CloseWire,
@@ -344,7 +357,8 @@ var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
 func (m *Memberlist) warnIfPublic(n *Node) {
 	ip, _ := netip.AddrFromSlice(n.Addr)
 	ip = ip.Unmap()
-	if ip.IsGlobalUnicast() && !ip.IsPrivate() && !sharedAddresses.Contains(ip) && !m.config.EncryptionEnabled() {
+	isPublic := ip.IsGlobalUnicast() && !ip.IsPrivate() && !sharedAddresses.Contains(ip)
+	if isPublic && !m.config.EncryptionEnabled() {
 		m.report.Log.Write(logs.Unencrypted)
 	}
 }

@@ -141,7 +141,8 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 		return ErrShutdown
 	}
 	m.inbox.Startup.End()
-	member, over := false, make(chan struct{})
+	member := false
+	over := make(chan struct{})
 	var earlier chan struct{}
 	t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
 		member = s.Self() != nil
@@ -229,7 +230,8 @@ func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.
 func (m *Memberlist) Shutdown() error {
 	end := life.Ending{StopQueues: m.inbox.Stop}
 	if t, ok := m.transport.(*NetTransport); ok {
-		end.CloseTransport, end.AwaitTransport = t.closeSockets, func() { t.Shutdown() }
+		end.CloseTransport = t.closeSockets
+		end.AwaitTransport = func() { t.Shutdown() }
 	} else {
 		end.CloseTransport = func() {
 			if err := m.transport.Shutdown(); err != nil {

@@ -69,10 +69,12 @@ func (m *Memberlist) update(ctx context.Context, newMeta []byte) error {
 		if err := p.approveSelf(&next); err != nil {
 			return fmt.Errorf("memberlist: update refused: %w", err)
 		}
-		current, hasLeft, began := false, false, time.Now()
+		var current, hasLeft bool
+		began := time.Now()
 		t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
 			// If another call has announced metadata meanwhile, meta may be out of date.
-			current, hasLeft = m.own.metaUpdates == own.metaUpdates, m.own.left != nil
+			current = m.own.metaUpdates == own.metaUpdates
+			hasLeft = m.own.left != nil
 			if !current || hasLeft {
 				return 0
 			}

@@ -545,10 +545,12 @@ func (t *NetTransport) resolve(hostPort string) (netip.AddrPort, error) {
 // does not keep b and does not allocate. Only a Memberlist whose transport is t itself
 // may call it: a type that embeds a NetTransport may want to see the packets.
 func (t *NetTransport) writeAddrPort(b []byte, to netip.AddrPort) error {
-	conn, addr := t.udp4, to.Addr().Unmap()
+	conn := t.udp4
+	addr := to.Addr().Unmap()
 	dst := netip.AddrPortFrom(addr, to.Port())
 	if !addr.Is4() {
-		conn, dst = t.udp6, sockets.InZoneOf(t.addr6, dst)
+		conn = t.udp6
+		dst = sockets.InZoneOf(t.addr6, dst)
 	}
 	if addr.IsValid() && conn != nil {
 		_, err := conn.WriteToUDPAddrPort(b, dst)

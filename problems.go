@@ -72,21 +72,19 @@ func (parts examiner) run() (Status, []problem.Sign) {
 	var c core.Condition
 	e.driver.Read(func(s *core.Core) { c = s.Condition(time.Now()) })
 	refused := e.driver.CutOffBySealing()
-	e.status.Alone, e.status.Health = e.inbox.Alone(), e.driver.Health()
-	e.status.Doubtful, e.status.NoQuickDetection = c.Doubtful, noQuickDetection(c.Witnessing, runtime.GOOS)
+	e.status.Alone = e.inbox.Alone()
+	e.status.Health = e.driver.Health()
+	e.status.Doubtful = c.Doubtful
+	e.status.NoQuickDetection = noQuickDetection(c.Witnessing, runtime.GOOS)
 	e.membership(&c)
 	e.seeds(&c)
 	e.security(refused)
 	if call, began, ok := e.life.Longest(); ok && time.Since(began) >= life.BlockedAfter {
-		e.status.Blocked, e.status.BlockedFor = call, time.Since(began)
+		e.status.Blocked = call
+		e.status.BlockedFor = time.Since(began)
 		e.add(problem.SlowProgram, blockedText(call, e.status.BlockedFor))
 	}
-	// Refused or unread packets, answers that go to the owner of the name, and a lack of sockets look like faults of the network.
-	if e.status.Alone || len(refused) > 0 || e.status.Blocked != "" || c.NameOwner != nil || e.packets(&c) || e.report.Log.Problems().IsRaised(problem.Socket) {
-		e.report.Connections.Forget()
-	} else {
-		e.streams(&c)
-	}
+	e.network(&c, refused)
 	if c.Leaving || e.life.Closing() {
 		return e.status, nil
 	}
@@ -132,6 +130,16 @@ func (e *examination) membership(c *core.Condition) {
 // refusalCounts is shorter than problem.Restart, so that a single refused join is no problem.
 const refusalCounts = 30 * time.Second
 
+// seedFacts is what a node knows of its seeds and its joins.
+type seedFacts struct {
+	absent       report.Absence // the seeds that are outside the cluster
+	hasList      bool           // the seeds say who should be a member now
+	isNew        bool           // this node has never had another member
+	joinFailed   bool           // this node is alone, and has tried to join another node in vain
+	isRefused    bool           // a seed has lately accepted a connection, and the join has failed
+	missesOthers bool           // some node should be a member, and is not
+}
+
 // seeds compares the cluster with the seeds, which say who should be in it now. A member that they do not name is
 // history. So are the addresses of a single Join once it has succeeded, because the next rollout replaces them,
 // unless all of them have fallen silent.
@@ -142,43 +150,82 @@ func (e *examination) seeds(c *core.Condition) {
 	if s.Alone && joinErr != nil {
 		s.JoinError = strings.ReplaceAll(joinErr.Error(), "\n", "; ")
 	}
+
+	f := e.readSeeds(c, joinErr)
+	inClusterWithoutList := !f.hasList && !s.Alone
+	switch {
+	case f.missesOthers:
+		e.missingMembers(c, f)
+	case s.Alone && f.isRefused: // a balancer that has also led to this node is not absent
+		e.addAfter(problem.Restart, problem.JoinFailed, "a seed accepts connections, but joins through it keep failing")
+	case inClusterWithoutList && c.NoSeed && c.SeedsCutOff:
+		e.addAfter(problem.Restart, problem.NoSeed, noSeedText)
+	}
+}
+
+// readSeeds collects the facts. joinErr is the error of the last join.
+func (e *examination) readSeeds(c *core.Condition, joinErr error) (f seedFacts) {
 	for _, at := range c.OnOtherNetworks {
 		c.Listed[at] = !e.report.Seeds.Refuses(at)
 	}
-	absent := e.report.Seeds.Absence(c.Listed)
-	failed := s.JoinError != "" && !errors.Is(joinErr, joining.ErrNobodyElse)
-	hasList, isNew := len(c.Listed) > 0 && e.report.Seeds.Current(), !e.report.HasJoined()
-	missesOthers := s.Alone && (failed || !c.OnlySeed)
-	if hasList {
-		missesOthers = absent.Text != ""
+	f.absent = e.report.Seeds.Absence(c.Listed)
+	f.joinFailed = e.status.JoinError != "" && !errors.Is(joinErr, joining.ErrNobodyElse)
+	f.hasList = len(c.Listed) > 0 && e.report.Seeds.Current()
+	f.isNew = !e.report.HasJoined()
+	f.isRefused = time.Since(e.report.Seeds.LastRefusal()) < refusalCounts
+	if f.hasList {
+		f.missesOthers = f.absent.Text != ""
+	} else {
+		f.missesOthers = e.status.Alone && (f.joinFailed || !c.OnlySeed)
 	}
-	isRefused := time.Since(e.report.Seeds.LastRefusal()) < refusalCounts
-	triedInVain := isNew && s.JoinError != ""
+	return f
+}
+
+// missingMembers names the first cause that explains why nodes are missing from the cluster.
+func (e *examination) missingMembers(c *core.Condition, f seedFacts) {
+	s := &e.status
+	triedInVain := f.isNew && s.JoinError != ""
+	mayBeRollout := !c.NoSeed && !f.absent.Split && !f.absent.Overdue
 	switch {
-	case s.Alone && isRefused && !missesOthers: // a balancer that has also led to this node is not absent
-		e.addAfter(problem.Restart, problem.JoinFailed, "a seed accepts connections, but joins through it keep failing")
-	case !hasList && !s.Alone && c.NoSeed && c.SeedsCutOff:
-		e.addAfter(problem.Restart, problem.NoSeed, noSeedText)
-	case !missesOthers:
 	case s.Alone && c.HasLost && e.report.LastFailed.Load():
 		e.addAfter(problem.Restart, problem.Isolated, "all other members have failed, or are out of reach")
-	case hasList && !c.NoSeed && !absent.Split && !absent.Overdue: // the seeds that are outside may be starting or ending
-	case isNew && failed:
+	case f.hasList && mayBeRollout: // the seeds that are outside may be starting or ending
+	case f.isNew && f.joinFailed:
 		e.add(problem.JoinFailed, s.JoinError)
-	case s.Alone && (hasList || triedInVain):
-		e.addAfter(problem.Restart, problem.JoinFailed, cmp.Or(absent.Text, s.JoinError))
-	case hasList && c.NoSeed:
-		e.addAfter(problem.Restart, problem.NoSeed, noSeedText+": "+absent.Text)
-	case hasList && absent.Overdue:
-		e.add(problem.SeedMissing, absent.Text)
+	case s.Alone && (f.hasList || triedInVain):
+		e.addAfter(problem.Restart, problem.JoinFailed, cmp.Or(f.absent.Text, s.JoinError))
+	case f.hasList && c.NoSeed:
+		e.addAfter(problem.Restart, problem.NoSeed, noSeedText+": "+f.absent.Text)
+	case f.hasList && f.absent.Overdue:
+		e.add(problem.SeedMissing, f.absent.Text)
 	}
 }
+
+// network looks for faults of packets, and then of streams. It skips what another problem explains:
+// refused or unread packets, answers that go to the owner of the name, and a lack of sockets all
+// look like faults of the network. For refused see security.
+func (e *examination) network(c *core.Condition, refused []string) {
+	missesPackets := len(refused) > 0 || e.status.Blocked != "" || c.NameOwner != nil
+	explained := e.status.Alone || missesPackets
+	if !explained {
+		explained = e.packets(c)
+	}
+	if explained || e.report.Log.Problems().IsRaised(problem.Socket) {
+		e.report.Connections.Forget()
+	} else {
+		e.streams(c)
+	}
+}
+
+// unreachedProbes is for how many probe intervals no stream may arrive before a node that gets its
+// acks only over streams counts as unreachable.
+const unreachedProbes = 12
 
 // packets names one cause, because each of them has the signs of those below it. It reports whether that cause
 // would explain faults of streams too.
 func (e *examination) packets(c *core.Condition) (explainsStreams bool) {
 	s := &e.status
-	unreached := !c.Deaf && c.OnlyStreams && !e.report.Connections.ReachedWithin(12*c.ProbeInterval)
+	unreached := !c.Deaf && c.OnlyStreams && !e.report.Connections.ReachedWithin(unreachedProbes*c.ProbeInterval)
 	s.Unreachable = unreached && e.report.AccusedLately() // readiness probes use this field, so it needs more evidence
 	switch {
 	case c.Loss.Percent > 0:

@@ -243,7 +243,8 @@ func (p *program) approveSelf(n *Node) error {
 	}
 	private := *n
 	private.State = StateAlive
-	private.Addr, private.Meta = slices.Clone(n.Addr), slices.Clone(n.Meta)
+	private.Addr = slices.Clone(n.Addr)
+	private.Meta = slices.Clone(n.Meta)
 	return p.notifyAlive(d, &private)
 }
 

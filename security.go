@@ -122,7 +122,8 @@ func (m *Memberlist) Readiness(ctx context.Context) (*Readiness, error) {
 func (m *Memberlist) readinessByTable() (r *Readiness, members []*swim.Node) {
 	r = new(Readiness)
 	m.driver.Read(func(s *core.Core) {
-		r.Lost, r.Left = s.LostNames(), s.Search().Left(time.Now())
+		r.Lost = s.LostNames()
+		r.Left = s.Search().Left(time.Now())
 		for member := range s.Members {
 			if member.State == swim.Dead && !member.Forgotten {
 				r.Lost = append(r.Lost, member.Name)
