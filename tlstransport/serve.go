@@ -42,7 +42,8 @@ func (t *Transport) acceptLoop() {
 
 // oldLoop reads the channels of Old until Old has shut down, as the library would.
 func (t *Transport) oldLoop() {
-	packets, streams := t.conf.Old.PacketCh(), t.conf.Old.StreamCh()
+	packets := t.conf.Old.PacketCh()
+	streams := t.conf.Old.StreamCh()
 	for {
 		select {
 		case p, ok := <-packets:
@@ -70,7 +71,8 @@ func (t *Transport) Serve(conn net.Conn) { <-t.start(conn).open.Done() }
 
 // start serves a connection on a goroutine of its own.
 func (t *Transport) start(nc net.Conn) *conn {
-	c, guest := t.newConn(nc, 2*keepAlive), t.hub.Arrive(nc.RemoteAddr())
+	c := t.newConn(nc, 2*keepAlive)
+	guest := t.hub.Arrive(nc.RemoteAddr())
 	if !t.hub.Go(func() { t.serve(c, guest) }) {
 		guest.Leave()
 	}
@@ -106,7 +108,8 @@ func (t *Transport) handshake(c *conn, guest *hub.Guest) (kind hub.Kind, ok bool
 		case first[0] == firstOfTLS && t.server == nil:
 			err = errTLS
 		case first[0] == firstOfTLS:
-			secure, err = tls.Server(c.Conn, t.server), guest.Pace()
+			secure = tls.Server(c.Conn, t.server)
+			err = guest.Pace()
 		case first[0] != hub.Magic[0] && t.conf.Old != nil:
 			return hub.KindStream, true
 		case t.server != nil:
@@ -116,7 +119,8 @@ func (t *Transport) handshake(c *conn, guest *hub.Guest) (kind hub.Kind, ok bool
 	var peer tls.ConnectionState
 	if err == nil && secure != nil {
 		err = secure.Handshake()
-		c.Conn, peer = secure, secure.ConnectionState()
+		c.Conn = secure
+		peer = secure.ConnectionState()
 	}
 	if err != nil {
 		guest.Fail(err)
