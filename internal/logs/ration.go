@@ -72,7 +72,8 @@ var seed = maphash.MakeSeed()
 
 // allow reports whether a line may be written now.
 func (r *ration) allow(now time.Time, line *Line, values []any) bool {
-	topic, about := line.topic(values), uint64(0)
+	topic := line.topic(values)
+	about := uint64(0)
 	if line.atOnce > 0 {
 		about = line.about(topic, values) // may call code of the program, so not under the lock
 	}
@@ -165,7 +166,9 @@ func (r *ration) takeSuppressed(now time.Time, final bool) []int {
 	counts := make([]int, len(All))
 	for i, q := range r.quotas {
 		if q.suppressed > 0 && (final || now.Sub(q.summarised) >= Repeat) {
-			counts[i], q.suppressed, q.summarised = q.suppressed, 0, now
+			counts[i] = q.suppressed
+			q.suppressed = 0
+			q.summarised = now
 		}
 	}
 	return counts
