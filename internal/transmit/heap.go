@@ -29,7 +29,9 @@ func (e *Entry[T]) cut() *Entry[T] {
 		e.Next.prev = e.prev
 	}
 	below := meldAll(e.child)
-	e.child, e.Next, e.prev = nil, nil, nil
+	e.child = nil
+	e.Next = nil
+	e.prev = nil
 	return below
 }
 

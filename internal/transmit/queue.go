@@ -116,7 +116,8 @@ func (q *Queue[T]) Choose(overhead, room int) (first *Entry[T], n, used int) {
 				break
 			}
 			e := t.pop(at)
-			*last, last = e, &e.Next
+			*last = e
+			last = &e.Next
 			n++
 			used += int(e.size) + overhead
 		}
@@ -154,7 +155,8 @@ func (q *Queue[T]) Sent(e *Entry[T], limit int) (done bool) {
 	e.Next = nil
 	e.transmits++
 	if int(e.transmits) >= limit {
-		e.id, q.n = 0, q.n-1
+		e.id = 0
+		q.n--
 		return true
 	}
 	q.link(e)
@@ -167,7 +169,8 @@ func (q *Queue[T]) Remove(e *Entry[T]) bool {
 		return false
 	}
 	q.unlink(e)
-	e.id, q.n = 0, q.n-1
+	e.id = 0
+	q.n--
 	return true
 }
 
@@ -212,7 +215,9 @@ func (q *Queue[T]) link(e *Entry[T]) {
 	if !ok {
 		t := tier[T]{transmits: e.transmits}
 		if last := len(q.spare) - 1; last >= 0 {
-			t.buckets, q.spare[last], q.spare = q.spare[last], nil, q.spare[:last]
+			t.buckets = q.spare[last]
+			q.spare[last] = nil
+			q.spare = q.spare[:last]
 		}
 		q.tiers = slices.Insert(q.tiers, i, t)
 	}
