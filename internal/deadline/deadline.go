@@ -56,7 +56,8 @@ func (q *Queue[T]) Remove(it *Item[T]) {
 	if it.pos == 0 {
 		return
 	}
-	i, last := it.pos-1, len(q.heap)-1
+	i := it.pos - 1
+	last := len(q.heap) - 1
 	q.swap(i, last)
 	q.heap[last] = nil
 	q.heap = q.heap[:last]
@@ -82,7 +83,8 @@ func (q *Queue[T]) less(i, j int) bool { return q.heap[i].at.Before(q.heap[j].at
 func (q *Queue[T]) swap(i, j int) {
 	h := q.heap
 	h[i], h[j] = h[j], h[i]
-	h[i].pos, h[j].pos = i+1, j+1
+	h[i].pos = i + 1
+	h[j].pos = j + 1
 }
 
 // up moves the item at i towards the root and reports whether it moved.
