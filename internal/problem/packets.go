@@ -24,12 +24,15 @@ func (f *packetFault) steady(now time.Time, signs []Sign) []Sign {
 	if i := slices.IndexFunc(signs, func(s Sign) bool { return rank(s) >= 0 }); i < 0 {
 		f.since = time.Time{}
 	} else {
-		s, lingers := signs[i], now.Before(f.until)
-		signs, f.since = slices.Delete(signs, i, i+1), cmp.Or(f.since, now)
+		s := signs[i]
+		lingers := now.Before(f.until)
+		signs = slices.Delete(signs, i, i+1)
+		f.since = cmp.Or(f.since, now)
 		renews := lingers && rank(s) <= rank(f.listed) // by a sign that is at least as serious
 		begins := !lingers && now.Sub(f.since) >= s.Patience
 		if renews || begins {
-			f.listed, f.until = Sign{Kind: s.Kind, Text: s.Text}, now.Add(linger)
+			f.listed = Sign{Kind: s.Kind, Text: s.Text}
+			f.until = now.Add(linger)
 		}
 	}
 	if now.Before(f.until) {
