@@ -89,7 +89,8 @@ func (s Sketch) Estimate() int {
 	if len(s) < 2 {
 		return 0
 	}
-	net, sum := float64(s[0].Count), 0.0
+	net := float64(s[0].Count)
+	sum := 0.0
 	for i := 1; i < len(s); i++ {
 		p := 1 / (1 + float64(i)/2)
 		off := float64(s[i].Count) - net*p
