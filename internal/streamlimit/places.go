@@ -96,7 +96,8 @@ func (p *Places) Take(ctx context.Context, conn net.Conn, source netip.Addr, tim
 
 // give makes t a taken place if there is room. The caller holds p.mu.
 func (p *Places) give(t *Place) bool {
-	most, has := p.Most, p.takenBy(t.source)
+	most := p.Most
+	has := p.takenBy(t.source)
 	if has == 0 && t.source.IsValid() {
 		most += p.Spare
 	}
@@ -149,7 +150,8 @@ func (p *Places) Leave(t *Place) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	is := func(other *Place) bool { return other == t }
-	p.taken, p.waiting = slices.DeleteFunc(p.taken, is), slices.DeleteFunc(p.waiting, is)
+	p.taken = slices.DeleteFunc(p.taken, is)
+	p.waiting = slices.DeleteFunc(p.waiting, is)
 	if len(p.waiting) == 0 {
 		return
 	}
