@@ -55,7 +55,8 @@ func (k *RingKey) SealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize
 	if version == Padded {
 		padding = BlockSize - len(plaintext)%BlockSize
 	}
-	start, n := len(dst), len(plaintext)
+	start := len(dst)
+	n := len(plaintext)
 	total := start + OldHeaderLen + n + padding + sealTagSize
 	// If this allocates, plaintext stays as it is in the old array.
 	dst = slices.Grow(dst, total-start)[:total]

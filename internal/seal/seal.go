@@ -145,7 +145,8 @@ func (c *Cipher) SealParts(dst, plain []byte) []byte {
 	for index := uint32(0); len(plain) > 0; index++ {
 		n := min(len(plain), PartLen)
 		c.SetPart(index, n == len(plain))
-		dst, plain = c.Seal(dst, plain[:n]), plain[n:]
+		dst = c.Seal(dst, plain[:n])
+		plain = plain[n:]
 	}
 	return dst
 }

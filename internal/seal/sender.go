@@ -60,7 +60,8 @@ func (s *Sender) Next(now Time, key *Key, addressed bool) (h Header) {
 // MadeLately reports whether h is from the present session, and at most ProofTime old. A
 // message that quotes such a header was made after it, so it is no old recording.
 func (s *Sender) MadeLately(now Time, h *Header) bool {
-	return s.left > 0 && h.Session() == s.session && abs(now.start()-s.start) <= maxJump && now.Unix-h.Time() <= ProofTime
+	sessionLasts := s.left > 0 && abs(now.start()-s.start) <= maxJump
+	return sessionLasts && h.Session() == s.session && now.Unix-h.Time() <= ProofTime
 }
 
 func abs(n int64) int64 { return max(n, -n) }

@@ -50,9 +50,11 @@ func (s *Sessions) Judge(now Time, h *Header) Verdict {
 		s.sweep(now)
 	}
 	s.began = cmp.Or(s.began, now.start())
-	sent, from, floor := h.Time(), s.known[h.Session()], max(s.forgotten.Unix, s.began-2) // -2 as in tooOld
+	sent := h.Time()
+	from := s.known[h.Session()]
+	floor := max(s.forgotten.Unix, s.began-2) // -2 as in tooOld
 	switch {
-	case from == nil && (tooOld(now, now.start(), sent) || sent > now.Unix+MaxAge || sent <= floor):
+	case from == nil && (!fitsOwnClock(now, sent) || sent <= floor):
 		return Unproven
 	case from == nil:
 		from = s.add(h, now.start(), floor)
@@ -65,7 +67,9 @@ func (s *Sessions) Judge(now Time, h *Header) Verdict {
 	if !from.admit(h.seq()) {
 		return from.refusal(now)
 	}
-	from.start, from.heard, from.newest = max(from.start, sent-now.Uptime), now.Uptime, max(from.newest, sent)
+	from.start = max(from.start, sent-now.Uptime)
+	from.heard = now.Uptime
+	from.newest = max(from.newest, sent)
 	return Fresh
 }
 
@@ -87,6 +91,12 @@ func tooOld(now Time, start, sent int64) bool {
 	return sent < start+now.Uptime-MaxAge || sent < start-1
 }
 
+// fitsOwnClock reports whether a packet is neither too old nor from the future, if the sender's
+// clock agrees with this node's.
+func fitsOwnClock(now Time, sent int64) bool {
+	return !tooOld(now, now.start(), sent) && sent <= now.Unix+MaxAge
+}
+
 // Prove notes that the packet with the header h answers this node's challenge, and so was made
 // after it. So the sender's clock is known, however wrong it is.
 func (s *Sessions) Prove(now Time, h, challenge *Header) {
@@ -103,7 +113,9 @@ func (s *Sessions) Prove(now Time, h, challenge *Header) {
 		from.restart(h.seq()) // h is newer than all admitted packets of the sender, so the top of the window was forged
 	}
 	from.admit(h.seq())
-	from.start, from.heard, from.newest = start, now.Uptime, max(from.newest, h.Time())
+	from.start = start
+	from.heard = now.Uptime
+	from.newest = max(from.newest, h.Time())
 	from.floor = min(from.floor, h.Time()+MaxAge) // a higher one was forged
 }
 

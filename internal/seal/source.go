@@ -66,7 +66,8 @@ func (s *Source) Load(ctx context.Context, start func(func()) bool) (err error) 
 		return context.Cause(ctx)
 	}
 	var keys [][]byte
-	answered, used := make(chan error, 1), make(chan struct{})
+	answered := make(chan error, 1)
+	used := make(chan struct{})
 	defer close(used)
 	started := start(func() { // ends when the source and Load have returned
 		err := ctx.Err()
@@ -114,8 +115,11 @@ func (s *Source) Failure() string {
 // ReadFile reads a file of keys. If a Source has made ctx, it logs once that the file is open to all.
 func ReadFile(ctx context.Context, path string) ([][]byte, error) {
 	keys, err := keyfile.Read(path)
-	if s, ok := ctx.Value(sourceInContext{}).(*Source); ok && err == nil && keyfile.OpenToAll(path) && !s.warned.Swap(true) {
-		s.log.Write(logs.KeyFileOpen, path)
+	s, fromSource := ctx.Value(sourceInContext{}).(*Source)
+	if fromSource && err == nil && keyfile.OpenToAll(path) {
+		if warned := s.warned.Swap(true); !warned {
+			s.log.Write(logs.KeyFileOpen, path)
+		}
 	}
 	return keys, err
 }
