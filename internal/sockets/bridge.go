@@ -74,7 +74,8 @@ func (a hostAddr) leadsTo(to, source netip.Addr, all []hostAddr) error {
 		}
 		return own.addr == source.WithZone("") && own.onBridge()
 	}
-	if !source.IsValid() || to.IsLoopback() || to.IsUnspecified() || slices.ContainsFunc(all, near) {
+	toThisHost := to.IsLoopback() || to.IsUnspecified()
+	if !source.IsValid() || toThisHost || slices.ContainsFunc(all, near) {
 		return nil
 	}
 	return fmt.Errorf("this node advertises %v, the address of the container bridge %s, which does not lead to %v: set AdvertiseAddr, for example to %v",

@@ -66,7 +66,8 @@ func prefer(ctx context.Context, first, second dialFunc) (net.Conn, error) {
 	defer cancel()
 	var other net.Conn
 	otherErr := errNotTried
-	failed, done := make(chan struct{}), make(chan struct{})
+	failed := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		select {

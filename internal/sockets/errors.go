@@ -21,12 +21,14 @@ const (
 
 // ClosedByPeer reports whether a stream was closed or reset.
 func ClosedByPeer(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.EPIPE) || Reset(err)
+	closed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.EPIPE)
+	return closed || Reset(err)
 }
 
 // Reset reports whether a stream was reset: by the other end, by a firewall, or by this host.
 func Reset(err error) bool {
-	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ECONNABORTED) || errors.Is(err, windowsReset) || errors.Is(err, windowsAborted)
+	onUnix := errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ECONNABORTED)
+	return onUnix || errors.Is(err, windowsReset) || errors.Is(err, windowsAborted)
 }
 
 // Refused reports whether a stream could not be opened because nothing listens.
@@ -50,7 +52,8 @@ func FoundNobody(err error) bool {
 	netErr, ok := backport.AsType[net.Error](err)
 	timedOut := ok && netErr.Timeout()
 	noRoute := errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTUNREACH)
-	return timedOut || noRoute || PortClosed(err) || errors.Is(err, errNotConnected)
+	unreachable := timedOut || noRoute
+	return unreachable || PortClosed(err) || errors.Is(err, errNotConnected)
 }
 
 // connectOps are the values of net.OpError.Op for opening a connection: directly, through SOCKS,

@@ -118,9 +118,11 @@ func (u *UDP) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (n int, err error)
 	fitsSocket := addr.Zone() == "" && (addr.Is4() || bothIPv6)
 	if fitsSocket && u.writing.TryLock() {
 		c := &u.out
-		c.buf, c.addr = b, syscall.RawSockaddrInet6{Family: syscall.AF_INET6, Port: bits.ReverseBytes16(to.Port()), Addr: addr.As16()}
+		c.buf = b
+		c.addr = syscall.RawSockaddrInet6{Family: syscall.AF_INET6, Port: bits.ReverseBytes16(to.Port()), Addr: addr.As16()}
 		if u.is4 {
-			c.addr.Family, *c.addr4() = syscall.AF_INET, addr.As4()
+			c.addr.Family = syscall.AF_INET
+			*c.addr4() = addr.As4()
 		}
 		sent := u.raw.Write(c.try) == nil && c.errno == 0
 		c.buf = nil
@@ -183,7 +185,8 @@ func (t *timerFile) Stop() { t.arm(0, time.Time{}) }
 
 func (t *timerFile) arm(d time.Duration, deadline time.Time) {
 	if t.armed || d > 0 {
-		t.armed, t.spec[1] = d > 0, syscall.NsecToTimespec(int64(d))
+		t.armed = d > 0
+		t.spec[1] = syscall.NsecToTimespec(int64(d))
 		t.raw.Control(t.set)
 	}
 	t.file.SetReadDeadline(deadline)
