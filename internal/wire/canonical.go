@@ -52,9 +52,11 @@ func (c cursor) bytes() ([]byte, cursor) {
 	at, n := 0, 0
 	switch {
 	case len(b) >= 1 && b[0]&0xe0 == fixStr:
-		at, n = 1, int(b[0]&0x1f)
+		at = 1
+		n = int(b[0] & 0x1f)
 	case len(b) >= 3 && b[0] == str16:
-		at, n = 3, int(binary.BigEndian.Uint16(b[1:]))
+		at = 3
+		n = int(binary.BigEndian.Uint16(b[1:]))
 	case len(b) >= 1 && b[0] == mpNil:
 		return nil, cursor{b[1:], c.lost}
 	default:
@@ -73,7 +75,11 @@ func (m *Ping) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	if hasChecksum {
 		c = cursor{b: b}.key("\x86")
 	}
-	m.Want, m.Loss, m.Ask, m.Bare, m.Checksum = nil, nil, false, false, 0
+	m.Want = nil
+	m.Loss = nil
+	m.Ask = false
+	m.Bare = false
+	m.Checksum = 0
 	m.Node, c = c.key("\xa4Node").bytes()
 	m.SeqNo, c = c.key("\xa5SeqNo").uint32()
 	m.SourceAddr, c = c.key("\xaaSourceAddr").bytes()
@@ -87,7 +93,11 @@ func (m *Ping) decodeCanonical(b []byte) (rest []byte, ok bool) {
 
 func (m *Ack) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	c := cursor{b: b}
-	m.Left, m.Unknown, m.Got, m.Alive, m.Difference = false, false, nil, nil, 0
+	m.Left = false
+	m.Unknown = false
+	m.Got = nil
+	m.Alive = nil
+	m.Difference = 0
 	m.Payload, c = c.key("\x82\xa7Payload").bytes()
 	m.SeqNo, c = c.key("\xa5SeqNo").uint32()
 	return c.b, !c.lost
@@ -122,7 +132,8 @@ func (m *NodeState) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	m.Port, c = c.key("\xa4Port").uint16()
 	c = c.key("\xa5State")
 	if len(c.b) > 0 && c.b[0] <= 0x7f {
-		m.State, c.b = int(c.b[0]), c.b[1:]
+		m.State = int(c.b[0])
+		c.b = c.b[1:]
 	} else {
 		c.lost = true
 	}

@@ -51,7 +51,8 @@ func CredentialOf(vsn []byte) (c Credential, ok bool) {
 	if len(vsn) <= flagsAt || vsn[flagsAt]&flagsOfParts == 0 {
 		return c, true
 	}
-	parts, rest := vsn[flagsAt]&flagsOfParts, vsn[flagsAt+1:]
+	parts := vsn[flagsAt] & flagsOfParts
+	rest := vsn[flagsAt+1:]
 	switch {
 	case !HasIdentity(vsn):
 	case parts == flagKey && len(rest) == holderLen,

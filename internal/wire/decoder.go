@@ -326,7 +326,8 @@ func (d *decoder) skipValue(depth int) {
 func (d *decoder) skipExt(n uint64) {
 	const timestamp = 0xff // type -1, the only one whose length the reference codec checks
 	kind := d.readByte()
-	if kind == timestamp && n != 4 && n != 8 && n != 12 {
+	fitsTimestamp := n == 4 || n == 8 || n == 12
+	if kind == timestamp && !fitsTimestamp {
 		d.fail("invalid timestamp")
 	}
 	d.take(n)

@@ -28,7 +28,8 @@ func DecodeLossReport(b []byte, maxName int) (r LossReport, ok bool) {
 	if len(b) == 0 || b[0] > 100 {
 		return LossReport{}, false
 	}
-	r.Percent, b = int(b[0]), b[1:]
+	r.Percent = int(b[0])
+	b = b[1:]
 	for _, name := range []*string{&r.Node, &r.By} {
 		if len(b) < 2 {
 			return LossReport{}, false
@@ -37,7 +38,8 @@ func DecodeLossReport(b []byte, maxName int) (r LossReport, ok bool) {
 		if n == 0 || n > maxName || n > len(b)-2 {
 			return LossReport{}, false
 		}
-		*name, b = string(b[2:2+n]), b[2+n:]
+		*name = string(b[2 : 2+n])
+		b = b[2+n:]
 	}
 	return r, true
 }

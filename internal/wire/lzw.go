@@ -77,9 +77,12 @@ func (e *lzwEncoder) reserve(done, left int) {
 func (e *lzwEncoder) write(src []byte) {
 	if len(src) > 0 && !e.begun {
 		e.begun = true
-		e.code, src = uint32(src[0]), src[1:]
+		e.code = uint32(src[0])
+		src = src[1:]
 	}
-	table, mask, code := e.table, e.mask, e.code
+	table := e.table
+	mask := e.mask
+	code := e.code
 bytes:
 	for _, c := range src {
 		phrase := code<<8 | uint32(c)
@@ -212,7 +215,8 @@ func decompressLZW(dst, src []byte, limit int) ([]byte, error) {
 		case code-lzwEnd > n:
 			return out, fmt.Errorf("decompress: %w: no such code: %d", ErrMalformed, code)
 		default:
-			from, end := int(starts[code-lzwFirst]), int(starts[code-lzwEnd])+1
+			from := int(starts[code-lzwFirst])
+			end := int(starts[code-lzwEnd]) + 1
 			if end-from > limit-len(out) {
 				return out, ErrTooLarge
 			}
@@ -244,7 +248,9 @@ func measureLZW(src []byte) (size int) {
 	starts := lzwStartsPool.Get().(*lzwStarts)
 	defer lzwStartsPool.Put(starts)
 	var acc uint32 // the variables are those of decompressLZW
-	have, width, n := 0, lzwMinWidth, 0
+	have := 0
+	width := lzwMinWidth
+	n := 0
 	for size <= MaxDecompressed {
 		for ; have < width; have += 8 {
 			if len(src) == 0 {

@@ -65,7 +65,10 @@ func (m *Alive) DecodeShort(b []byte) error {
 	if n == 0 || len(b) == 0 {
 		return ErrShort
 	}
-	nameLen, addrLen, portLen, vsnLen := int(b[0]), net.IPv4len, 0, 0
+	nameLen := int(b[0])
+	addrLen := net.IPv4len
+	portLen := 0
+	vsnLen := 0
 	if form&formIPv6 != 0 {
 		addrLen = net.IPv6len
 	}

@@ -98,7 +98,8 @@ func decompressSnappy(dst, src []byte, limit int) ([]byte, error) {
 	if announced > snappyMaxGrowth*uint64(len(src)) {
 		return dst, errSnappy // src is too short for this; do not allocate the memory
 	}
-	start, want := len(dst), len(dst)+int(announced)
+	start := len(dst)
+	want := start + int(announced)
 	out := slices.Grow(dst, int(announced))
 	for len(src) > 0 {
 		tag := src[0]

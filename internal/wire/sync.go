@@ -99,12 +99,21 @@ func (m *Sync) Decode(b []byte) error {
 	if len(b) < 2 || b[0] != syncVersion {
 		return ErrSyncVersion
 	}
-	m.Kind, m.User, b = SyncKind(b[1]&^syncUser), b[1]&syncUser != 0, b[2:]
-	switch be, n := binary.BigEndian, len(b); {
+	m.Kind = SyncKind(b[1] &^ syncUser)
+	m.User = b[1]&syncUser != 0
+	b = b[2:]
+	be := binary.BigEndian
+	n := len(b)
+	hasNoBody := m.Kind == SyncEqual || m.Kind == SyncLast || m.Kind == SyncOffer
+	switch {
 	case m.Kind == SyncHello && helloLen <= n && n <= helloLen+MaxDigest:
-		m.Members, m.View, m.Ask, m.Digest = be.Uint32(b), be.Uint64(b[4:]), be.Uint16(b[12:]), b[helloLen:]
+		m.Members = be.Uint32(b)
+		m.View = be.Uint64(b[4:])
+		m.Ask = be.Uint16(b[12:])
+		m.Digest = b[helloLen:]
 	case m.Kind == SyncSymbols && n%symbolLen == 4 && n/symbolLen <= MaxSymbols:
-		m.Members, m.Symbols = be.Uint32(b), make(sketch.Sketch, n/symbolLen)
+		m.Members = be.Uint32(b)
+		m.Symbols = make(sketch.Sketch, n/symbolLen)
 		for i := range m.Symbols {
 			s := b[4+i*symbolLen:]
 			m.Symbols[i] = sketch.Symbol{Sum: be.Uint64(s), Check: be.Uint32(s[8:]), Count: int16(be.Uint16(s[12:]))}
@@ -121,7 +130,7 @@ func (m *Sync) Decode(b []byte) error {
 		}
 	case m.Kind == SyncReferral && n == 4:
 		m.Members = be.Uint32(b)
-	case (m.Kind == SyncEqual || m.Kind == SyncLast || m.Kind == SyncOffer) && n == 0:
+	case hasNoBody && n == 0:
 	default:
 		return ErrSync
 	}

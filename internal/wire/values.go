@@ -33,12 +33,21 @@ func (r *Reader) Finish(message string) (rest []byte, err error) { return r.d.fi
 func (r *Reader) Fields(names []string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		d := &r.d
-		left, form, elem := d.left, d.form, d.elem // of the struct around this one
-		d.left, d.form, d.elem = 0, formUnread, 0
+		// Keep the state of the struct around this one.
+		left := d.left
+		form := d.form
+		elem := d.elem
+
+		d.left = 0
+		d.form = formUnread
+		d.elem = 0
 		for name := r.nextField(names); name != "" && yield(name); {
 			name = r.nextField(names)
 		}
-		d.left, d.form, d.elem = left, form, elem
+
+		d.left = left
+		d.form = form
+		d.elem = elem
 	}
 }
 
@@ -78,7 +87,9 @@ func ReadMap[T any](r *Reader, value func(*Reader) T) map[string]T {
 		return m
 	}
 	for range r.count(r.d.mapLen(r.d.readByte())) {
-		if k, v := r.Text(), value(r); r.d.err == nil {
+		k := r.Text()
+		v := value(r)
+		if r.d.err == nil {
 			m[k] = v
 		}
 	}
