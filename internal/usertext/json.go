@@ -106,10 +106,14 @@ func plainJSON(text string) []byte {
 			data = append(append(data, ' '), strings.Repeat("\n", strings.Count(piece, "\n"))...)
 			continue
 		}
-		if (piece == "]" || piece == "}") && beforeLast >= 0 && data[last] == ',' && !strings.ContainsRune("[{", rune(data[beforeLast])) {
+		closes := piece == "]" || piece == "}"
+		commaAfterValue := beforeLast >= 0 && data[last] == ',' && !strings.ContainsRune("[{", rune(data[beforeLast]))
+		if closes && commaAfterValue {
 			data[last] = ' '
 		}
-		last, beforeLast, data = len(data), last, append(data, piece...)
+		beforeLast = last
+		last = len(data)
+		data = append(data, piece...)
 	}
 	return bytes.TrimRight(data, " \n")
 }

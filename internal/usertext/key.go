@@ -17,7 +17,9 @@ func ParseKey(text string) ([]byte, error) {
 		base64.StdEncoding.DecodeString, base64.RawStdEncoding.DecodeString,
 		base64.URLEncoding.DecodeString, base64.RawURLEncoding.DecodeString,
 	} {
-		if key, err := decode(Trim(Value(text))); err == nil && (len(key) == 16 || len(key) == 24 || len(key) == 32) {
+		key, err := decode(Trim(Value(text)))
+		hasKeySize := len(key) == 16 || len(key) == 24 || len(key) == 32
+		if err == nil && hasKeySize {
 			return key, nil
 		}
 	}
@@ -36,11 +38,12 @@ func ParseSerfKey(text string) ([]byte, error) {
 // private key in PEM form, without its first line or in base64 once more.
 func LooksLikeKey(path string) bool {
 	_, err := ParseKey(path)
-	_, notBase64 := base64.StdEncoding.DecodeString(path)
-	isLongBase64 := notBase64 == nil && len(path) >= 160 // as an RSA or ECDSA key is
+	_, base64Err := base64.StdEncoding.DecodeString(path)
+	isLongBase64 := base64Err == nil && len(path) >= 160 // as an RSA or ECDSA key is
 	isBareKey := (err == nil || isLongBase64) && !beginsWithFolder(path)
 	const ed25519, dashes = "MC4CAQAwBQYDK2Vw", "LS0tLS1CRUdJTi" // how PKCS #8 and "-----BEGIN " begin in base64
-	return isBareKey || strings.Contains(path, "-----BEGIN ") || strings.HasPrefix(path, ed25519) || strings.HasPrefix(path, dashes)
+	isPrivateKey := strings.Contains(path, "-----BEGIN ") || strings.HasPrefix(path, ed25519) || strings.HasPrefix(path, dashes)
+	return isBareKey || isPrivateKey
 }
 
 // beginsWithFolder reports whether path is absolute, and its first folder exists. Any path of 22, 32

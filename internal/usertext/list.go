@@ -50,7 +50,9 @@ func isSeparator(r rune) bool { return isBlank(r) || r == ',' || r == ';' }
 // cutItem returns the item with which line begins. The item is empty for "" and for the bracket that ends a list.
 func cutItem(line string) (item, rest string) {
 	if inner, rest, ok := cutQuoted(line); ok {
-		if next, _ := utf8.DecodeRuneInString(rest); rest == "" || next == ']' || next == '#' || isSeparator(next) {
+		next, _ := utf8.DecodeRuneInString(rest)
+		isLast := rest == "" || next == ']' || next == '#'
+		if isLast || isSeparator(next) {
 			return Trim(inner), rest
 		}
 	}

@@ -15,7 +15,8 @@ func UTF8Reader(r io.Reader) (text io.Reader, converted bool) {
 	in := bufio.NewReader(r)
 	head, _ := in.Peek(in.Size()) // a later Read meets the error again
 	if _, err := UTF8(head); err == nil && utf16Order(head) != nil {
-		in, converted = bufio.NewReader(&utf16Reader{in: in, order: utf16Order(head)}), true
+		in = bufio.NewReader(&utf16Reader{in: in, order: utf16Order(head)})
+		converted = true
 	}
 	if mark, _ := in.Peek(len(byteOrderMark)); string(mark) == byteOrderMark {
 		in.Discard(len(mark))
@@ -39,7 +40,8 @@ func (u *utf16Reader) Read(p []byte) (int, error) {
 		} else if len(units) < 2 {
 			break
 		}
-		r, size := rune(u.order.Uint16(units)), 2
+		r := rune(u.order.Uint16(units))
+		size := 2
 		if len(units) == 4 {
 			if pair := utf16.DecodeRune(r, rune(u.order.Uint16(units[2:]))); pair != utf8.RuneError {
 				r, size = pair, 4
