@@ -79,7 +79,8 @@ func (l *Log) Since(now time.Time, cursor uint64, maxAge time.Duration) iter.Seq
 		if cursor <= l.next {
 			wanted = int(min(uint64(wanted), l.next-cursor))
 		}
-		n, age := 0, now.Sub(l.newest)
+		n := 0
+		age := now.Sub(l.newest)
 		for ; n < wanted && age < maxAge; n++ {
 			age += time.Duration(l.back(n).after) * Tick
 		}

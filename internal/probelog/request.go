@@ -148,7 +148,8 @@ func (l *Log) Answer(now time.Time, r Request, room int) Answer {
 
 func (l *Log) sample(now time.Time, r Request, most int) (sample []Entry) {
 	wanted := func(e Entry) bool {
-		return e.Result() != Received && e.Age >= r.MinAge && (r.Key == 0 || uint64(e.Peer) == r.Key)
+		peerMatches := r.Key == 0 || uint64(e.Peer) == r.Key
+		return e.Result() != Received && e.Age >= r.MinAge && peerMatches
 	}
 	all := 0
 	for _, e := range l.Since(now, 0, r.MaxAge) {
