@@ -53,7 +53,10 @@ func Percent(share float64) string {
 // Name returns a name that is one printable word as it is, and quotes any other. Names
 // come from the network and must not look like other parts of a line.
 func Name(name string) string {
-	odd := func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == '"' || r == utf8.RuneError }
+	odd := func(r rune) bool {
+		invisible := unicode.IsSpace(r) || !unicode.IsPrint(r)
+		return invisible || r == '"' || r == utf8.RuneError
+	}
 	if name == "" || strings.ContainsFunc(name, odd) {
 		return strconv.Quote(name)
 	}
