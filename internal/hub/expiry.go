@@ -12,6 +12,17 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
+// The warning about a short-lived certificate begins when its lifetime, divided by one of these
+// numbers, is left.
+const (
+	// endingDivisor applies to a certificate that the program cannot renew.
+	endingDivisor = 3
+
+	// overdueDivisor applies to the others. Programs renew with a third or half of the lifetime
+	// left, and only the next handshake or reload shows whether they have.
+	overdueDivisor = 6
+)
+
 // ownChain is the certificate that this node has shown last, followed by its authorities.
 type ownChain struct {
 	mu       sync.Mutex
@@ -44,13 +55,15 @@ func noting[Request any](t *Trust, get func(Request) (*tls.Certificate, error)) 
 }
 
 func (t *Trust) noteOwn(cert *tls.Certificate) {
-	now, own := t.conf.Time(), &t.own
+	now := t.conf.Time()
+	own := &t.own
 	own.mu.Lock()
 	defer own.mu.Unlock()
 	if cert == nil || len(cert.Certificate) == 0 || own.problems == nil {
 		return
 	}
-	shown, roots := slices.Concat(cert.Certificate...), t.roots(x509.ExtKeyUsageServerAuth)
+	shown := slices.Concat(cert.Certificate...)
+	roots := t.roots(x509.ExtKeyUsageServerAuth)
 	if own.early || !bytes.Equal(shown, own.shown) || !roots.Equal(own.roots) {
 		own.shown, own.roots = shown, roots
 		own.chain = chainOf(shown, roots, now)
@@ -58,8 +71,8 @@ func (t *Trust) noteOwn(cert *tls.Certificate) {
 	}
 	note := func(what string, c *x509.Certificate) {
 		e := problem.Expiry{What: what, Until: c.NotAfter, Notice: logs.CertificateWarning}
-		// Programs renew with a third or half of the lifetime left. Only the next handshake or reload shows whether they have.
-		if t.renews() && c.NotAfter.Sub(now) > min(e.Notice, c.NotAfter.Sub(c.NotBefore)/6) {
+		overdue := min(e.Notice, c.NotAfter.Sub(c.NotBefore)/overdueDivisor)
+		if t.renews() && c.NotAfter.Sub(now) > overdue {
 			e.Notice = 0
 		}
 		own.problems.SetExpiry(e)

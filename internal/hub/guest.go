@@ -100,7 +100,9 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 
 // Receive delivers the packets that link.send writes, until the connection ends or is idle.
 func (g *Guest) Receive(conn net.Conn) {
-	r, length, receipt := bufio.NewReaderSize(conn, 512), make([]byte, 2), []byte{0}
+	r := bufio.NewReaderSize(conn, 512)
+	length := make([]byte, 2)
+	receipt := []byte{0}
 	for {
 		if r.Buffered() == 0 {
 			conn.SetDeadline(time.Now().Add(IdleTimeout + Grace))

@@ -94,13 +94,15 @@ func (r *room) add(g *Guest) {
 		r.remove(out)
 		out.cancel(ErrCrowded)
 	}
-	g.room, r.guests = r, append(r.guests, g)
+	g.room = r
+	r.guests = append(r.guests, g)
 	r.byHost[g.host]++
 }
 
 func (r *room) remove(g *Guest) {
 	i := slices.Index(r.guests, g)
-	g.room, r.guests = nil, slices.Delete(r.guests, i, i+1)
+	g.room = nil
+	r.guests = slices.Delete(r.guests, i, i+1)
 	r.byHost[g.host]--
 	if r.byHost[g.host] == 0 {
 		delete(r.byHost, g.host)

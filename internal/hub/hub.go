@@ -136,11 +136,13 @@ func (h *Hub) SetPort(port int) { h.port.Store(uint32(port)) }
 func (h *Hub) Advertise(bound netip.AddrPort, ip string, port int) (net.IP, int, error) {
 	var chosen netip.Addr
 	if ip == "" && bound.IsValid() {
-		ip, port = bound.Addr().WithZone("").String(), 0
+		ip = bound.Addr().WithZone("").String()
+		port = 0
 		if bound.Addr().IsUnspecified() {
 			ip = ""
 			if private, _ := hostaddr.Private(); len(private) > 0 {
-				chosen, ip = private[0], private[0].String()
+				chosen = private[0]
+				ip = chosen.String()
 			} else {
 				return nil, 0, fmt.Errorf("no private IP address found; %s", hostaddr.Advice("AdvertiseAddr (-advertise)"))
 			}
@@ -149,7 +151,9 @@ func (h *Hub) Advertise(bound netip.AddrPort, ip string, port int) (net.IP, int,
 	h.bridge.Chose(chosen)
 	addr, err := resolve.ParseIP(ip)
 	port = cmp.Or(port, int(bound.Port()))
-	if err != nil || addr.IsUnspecified() || port <= 0 || port > 65535 {
+	validAddr := err == nil && !addr.IsUnspecified()
+	validPort := 0 < port && port <= 65535
+	if !validAddr || !validPort {
 		return nil, 0, fmt.Errorf("cannot advertise IP address %q and port %d: set AdvertiseAddr and AdvertisePort to where others reach this node", ip, port)
 	}
 	h.SetPort(port)

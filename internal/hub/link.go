@@ -69,7 +69,9 @@ func (l *link) run() {
 	conn, a, err := l.hub.connect(ctx, l.to, KindPackets)
 	cancel()
 	all.mu.Lock()
-	l.conn, l.process, l.err = conn, a.Process, err
+	l.conn = conn
+	l.process = a.Process
+	l.err = err
 	retired := l.retired
 	all.mu.Unlock()
 	close(l.dialed)

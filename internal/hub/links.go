@@ -39,7 +39,8 @@ func (h *Hub) Write(b []byte, to memberlist.Address) (time.Time, error) {
 	if len(b) > math.MaxUint16 {
 		return time.Time{}, fmt.Errorf("%w: %d bytes, at most %d", memberlist.ErrMessageTooLarge, len(b), math.MaxUint16)
 	}
-	all, cost := &h.links, len(b)+packetCost
+	all := &h.links
+	cost := len(b) + packetCost
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	l, err := h.linkTo(to)
@@ -193,6 +194,8 @@ func (all *links) take(l *link, retire bool) (packets [][]byte, last bool) {
 		all.retire(l)
 	}
 	all.queued -= l.queued
-	packets, l.queue, l.queued = l.queue, nil, 0
+	packets = l.queue
+	l.queue = nil
+	l.queued = 0
 	return packets, l.retired
 }

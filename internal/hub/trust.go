@@ -53,7 +53,8 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 		askCallbackFirst(t.conf)
 	}
 	if t.renews() {
-		t.conf.GetCertificate, t.conf.GetClientCertificate = noting(t, t.conf.GetCertificate), noting(t, t.conf.GetClientCertificate)
+		t.conf.GetCertificate = noting(t, t.conf.GetCertificate)
+		t.conf.GetClientCertificate = noting(t, t.conf.GetClientCertificate)
 	}
 	return t, nil
 }
@@ -66,7 +67,8 @@ func (t *Trust) renews() bool {
 // askCallbackFirst lets GetCertificate come before Certificates. Package tls does that only if the dialer sends a
 // server name, and members need not send one.
 func askCallbackFirst(conf *tls.Config) {
-	get, first := conf.GetCertificate, &conf.Certificates[0]
+	get := conf.GetCertificate
+	first := &conf.Certificates[0]
 	conf.Certificates = nil
 	conf.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		cert, err := get(hello)
@@ -81,7 +83,8 @@ func (t *Trust) warnIfEnding(log *logs.Logger) {
 		return
 	}
 	leaf := t.conf.Certificates[0].Leaf
-	if leaf.NotAfter.Sub(t.conf.Time()) < min(logs.CertificateWarning, leaf.NotAfter.Sub(leaf.NotBefore)/3) {
+	notice := min(logs.CertificateWarning, leaf.NotAfter.Sub(leaf.NotBefore)/endingDivisor)
+	if leaf.NotAfter.Sub(t.conf.Time()) < notice {
 		log.Write(logs.TLSCertificateEnds, leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
 }
@@ -90,7 +93,9 @@ func (t *Trust) warnIfEnding(log *logs.Logger) {
 // of its certificate. Guest.Greet verifies the certificate, and can tell the dialer what is wrong.
 func (t *Trust) Server() *tls.Config {
 	c := t.conf.Clone()
-	c.MinVersion, c.NextProtos, c.SessionTicketsDisabled = tls.VersionTLS13, []string{Protocol}, true
+	c.MinVersion = tls.VersionTLS13
+	c.NextProtos = []string{Protocol}
+	c.SessionTicketsDisabled = true
 	c.ClientAuth, c.ClientCAs = tls.RequestClientCert, nil
 	c.VerifyPeerCertificate, c.VerifyConnection = nil, nil
 	return c
@@ -119,7 +124,8 @@ func (t *Trust) check(node string, peer tls.ConnectionState, role x509.ExtKeyUsa
 	if n := len(peer.PeerCertificates); n > maxChain {
 		return 0, &refusal{foreign, fmt.Errorf("%d certificates were shown, at most %d", n, maxChain)}
 	}
-	leaf, now := peer.PeerCertificates[0], t.conf.Time()
+	leaf := peer.PeerCertificates[0]
+	now := t.conf.Time()
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
 		detail := fmt.Sprintf("it is valid from %v to %v", leaf.NotBefore, leaf.NotAfter)
 		return 0, &refusal{expired, x509.CertificateInvalidError{Cert: leaf, Reason: x509.Expired, Detail: detail}}
@@ -176,9 +182,11 @@ func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (er
 func verifyFromRoots(shown []*x509.Certificate, opts x509.VerifyOptions) ([][]*x509.Certificate, error) {
 	opts.Intermediates = x509.NewCertPool()
 	anyUse := opts
-	anyUse.DNSName, anyUse.KeyUsages = "", []x509.ExtKeyUsage{x509.ExtKeyUsageAny}
+	anyUse.DNSName = ""
+	anyUse.KeyUsages = []x509.ExtKeyUsage{x509.ExtKeyUsageAny}
 	var lapsed error
-	for rest, before := slices.Clone(shown[1:]), 0; len(rest) != before; {
+	rest := slices.Clone(shown[1:])
+	for before := 0; len(rest) != before; { // until a pass verifies no further certificate
 		before = len(rest)
 		rest = slices.DeleteFunc(rest, func(cert *x509.Certificate) bool {
 			_, err := cert.Verify(anyUse)
