@@ -28,7 +28,9 @@ func read(path string, parseEntry func(string) ([]byte, error)) (keys [][]byte, 
 	if err != nil {
 		return nil, err
 	}
-	items, parse, unit := usertext.Items(usertext.CutComments(text)), usertext.ParseKey, "line"
+	items := usertext.Items(usertext.CutComments(text))
+	parse := usertext.ParseKey
+	unit := "line"
 	if isJSON(text) {
 		items, err = entries(text)
 		if err != nil {

@@ -32,7 +32,7 @@ func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 		path = target
 	}
 	f, err := createBeside(path, mode)
-	fixed := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
+	readOnlyFolder := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
 	if err == nil {
 		_, err = io.Copy(f, text)
 		err = errors.Join(err, f.Sync(), f.Close())
@@ -44,7 +44,10 @@ func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 		}
 	}
 	if err != nil {
-		if _, missing := os.Stat(path); missing == nil && (fixed || errors.Is(err, syscall.EBUSY)) {
+		_, statErr := os.Stat(path)
+		exists := statErr == nil
+		mounted := errors.Is(err, syscall.EBUSY)
+		if exists && (readOnlyFolder || mounted) {
 			return overwrite(path, text)
 		}
 		return err
