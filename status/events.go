@@ -55,7 +55,8 @@ type eventLog struct {
 
 func (l *eventLog) start(now time.Time) {
 	l.first = uint64(now.UnixMicro()) // below 2^53, which JavaScript can count to
-	l.last, l.changed = l.first, make(chan struct{})
+	l.last = l.first
+	l.changed = make(chan struct{})
 }
 
 // after returns the events after that ID, and a channel that is closed when there are more.
@@ -81,7 +82,8 @@ func (s *Server) Publish(e Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last++
-	e.ID, e.Time = l.last, cmp.Or(e.Time, time.Now())
+	e.ID = l.last
+	e.Time = cmp.Or(e.Time, time.Now())
 	l.kept = append(l.kept[max(0, len(l.kept)+1-keptEvents):], e) // never writes where readers read
 	close(l.changed)
 	l.changed = make(chan struct{})

@@ -26,9 +26,11 @@ func summarize(evidence []memberlist.Evidence) []Evidence {
 		}
 		i, ok := line[found.Kind]
 		if !ok {
-			i, repeats = len(repeats), append(repeats, nil)
+			i = len(repeats)
+			repeats = append(repeats, nil)
 		}
-		line[found.Kind], repeats[i] = i, append(repeats[i], found)
+		line[found.Kind] = i
+		repeats[i] = append(repeats[i], found)
 		dead = found.Kind == memberlist.EvidenceDead
 		isLastRefutation := refutes(found) && !slices.ContainsFunc(evidence[at+1:], refutes)
 		if dead || found.Kind == memberlist.EvidenceLeft || isLastRefutation {

@@ -44,7 +44,8 @@ func belowMount(r *http.Request) *http.Request {
 	if _, mount, ok := strings.Cut(r.Pattern, "/"); ok && strings.HasSuffix(mount, "/") {
 		r.URL.Path = strings.TrimPrefix(r.URL.Path, "/"+mount)
 	}
-	r.URL.Path, r.URL.RawPath = path.Clean("/"+r.URL.Path), ""
+	r.URL.Path = path.Clean("/" + r.URL.Path)
+	r.URL.RawPath = ""
 	return r
 }
 
@@ -94,5 +95,9 @@ func onLoopback(r *http.Request) bool {
 	client, _ := netip.ParseAddrPort(r.RemoteAddr)
 	host := (&url.URL{Host: r.Host}).Hostname()
 	proxied := r.Header.Get("X-Forwarded-For")+r.Header.Get("X-Real-IP")+r.Header.Get("Forwarded") != ""
-	return ok && local.IP.IsLoopback() && client.Addr().IsLoopback() && (host == "localhost" || net.ParseIP(host).IsLoopback()) && !proxied
+	bothEndsLocal := ok && local.IP.IsLoopback() && client.Addr().IsLoopback()
+	if !bothEndsLocal || proxied {
+		return false
+	}
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -56,7 +56,8 @@ func (s *Server) serveInfo(r *http.Request) (any, error) {
 		info.GroupBy = s.o.GroupBy
 	}
 	_, pattern := s.mux.Handler(&http.Request{Method: http.MethodGet, URL: &url.URL{Path: "/v1/faults"}})
-	info.Writable, info.Faults = s.hasToken(r), pattern == "GET /v1/faults"
+	info.Writable = s.hasToken(r)
+	info.Faults = pattern == "GET /v1/faults"
 	return InfoWithProblems{info, append([]memberlist.Problem{}, own.Problems()...)}, nil
 }
 

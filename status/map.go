@@ -71,7 +71,8 @@ const (
 // serveFindings is GET /v1/findings?at=TIME&wait=3s.
 func (s *Server) serveFindings(r *http.Request) (report any, err error) {
 	p := httpapi.ParamsOf(r)
-	at, wait := p.Time("at", time.Time{}), p.Duration("wait", defaultWait, maxWait)
+	at := p.Time("at", time.Time{})
+	wait := p.Duration("wait", defaultWait, maxWait)
 	if p.Err != nil {
 		return nil, p.Err
 	}
@@ -96,7 +97,8 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 	v.Until = p.Time("at", time.Now())
 	v.From = v.Until.Add(-p.Duration("since", 10*time.Minute, maxHistory))
 	m := &Map{Until: v.Until, Show: p.Choice("show", "p50", "p90", "p99", "loss")}
-	detailed, wait := p.Choice("cells", "no", "yes") == "yes", p.Duration("wait", defaultWait, maxWait)
+	detailed := p.Choice("cells", "no", "yes") == "yes"
+	wait := p.Duration("wait", defaultWait, maxWait)
 	fit := int(p.Number("fit", 0, linkmap.MaxPlaces))
 	if p.Err != nil {
 		return nil, p.Err
@@ -141,8 +143,14 @@ func (m *members) groupsSayLittle(o *Options, fit int) bool {
 
 func (m *Map) fill(x *linkmap.Matrix, detailed bool) {
 	n := len(x.Places)
-	m.From, m.Depth, m.Places, m.Members, m.Failed = x.From, x.Depth, x.Places, x.Members, x.Failed
-	m.Values, m.Marks, m.Probes = make([]byte, n*n), make([]byte, n*n), make([]byte, n*n)
+	m.From = x.From
+	m.Depth = x.Depth
+	m.Places = x.Places
+	m.Members = x.Members
+	m.Failed = x.Failed
+	m.Values = make([]byte, n*n)
+	m.Marks = make([]byte, n*n)
+	m.Probes = make([]byte, n*n)
 	for i := range n * n {
 		c := x.Cell(i/n, i%n)
 		m.Values[i], m.Marks[i] = encode(&c, m.Show)
@@ -172,7 +180,8 @@ func encode(c *linkmap.Cell, show string) (value, marks byte) {
 	case show == "p99":
 		rtt = c.P99
 	case rtt == 0 && c.Samples > 0:
-		rtt, marks = c.Last, marks|MarkLast
+		rtt = c.Last
+		marks |= MarkLast
 	}
 	if rtt == 0 {
 		return probelog.NoCode, marks
@@ -190,8 +199,13 @@ func (m *Map) guess(coordinateOf func(name string) (*coordinate.Coordinate, bool
 		}
 	}
 	for i := range n * n {
-		if a, b := at[i/n], at[i%n]; m.Probes[i] == 0 && m.Marks[i] == 0 && a != nil && b != nil && a != b {
-			m.Values[i], m.Marks[i] = probelog.Code(a.DistanceTo(b)), MarkGuessed
+		from := at[i/n]
+		to := at[i%n]
+		blank := m.Probes[i] == 0 && m.Marks[i] == 0
+		bothPlaced := from != nil && to != nil
+		if blank && bothPlaced && from != to {
+			m.Values[i] = probelog.Code(from.DistanceTo(to))
+			m.Marks[i] = MarkGuessed
 		}
 	}
 }
@@ -200,9 +214,11 @@ func (m *Map) guess(coordinateOf func(name string) (*coordinate.Coordinate, bool
 // to_group for groups. Without these it is about the whole cluster.
 func (s *Server) serveHistory(r *http.Request) (any, error) {
 	p := httpapi.ParamsOf(r)
-	from, to := linkmap.Place{Group: p.Get("from_group"), Member: p.Get("from")}, linkmap.Place{Group: p.Get("to_group"), Member: p.Get("to")}
+	from := linkmap.Place{Group: p.Get("from_group"), Member: p.Get("from")}
+	to := linkmap.Place{Group: p.Get("to_group"), Member: p.Get("to")}
 	until := p.Time("at", time.Now())
-	begin, slots := until.Add(-p.Duration("since", 6*time.Hour, maxHistory)), max(1, int(p.Number("slots", 36, 144)))
+	begin := until.Add(-p.Duration("since", 6*time.Hour, maxHistory))
+	slots := max(1, int(p.Number("slots", 36, 144)))
 	wait := p.Duration("wait", defaultWait, maxWait)
 	if p.Err != nil {
 		return nil, p.Err

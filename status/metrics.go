@@ -144,7 +144,8 @@ func writeGroups(out *exposition, x *linkmap.Matrix) {
 	loss.family("memberlist_map_loss_ratio", "gauge", "Share of the round trips between two groups that were lost in the last ten minutes.")
 	for i, from := range x.Places {
 		for j, to := range x.Places {
-			c, pair := x.Cell(i, j), label("from", labelValue(from.Group))+label("to", labelValue(to.Group))
+			c := x.Cell(i, j)
+			pair := label("from", labelValue(from.Group)) + label("to", labelValue(to.Group))
 			for q, rtt := range [...]time.Duration{c.P50, c.P90, c.P99} {
 				if rtt > 0 {
 					out.line("", pair+label("quantile", quantiles[q]), rtt.Seconds())

@@ -69,7 +69,8 @@ func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 		case e := <-ended:
 			p := memberlist.Probe{At: time.Now(), Node: e.Node, Result: e.Result, RTT: e.RTT}
 			if slow := s.noteProbe(p); slow != nil && check == nil && s.o.SlowLinks {
-				check, repeat = slow, time.After(time.Second)
+				check = slow
+				repeat = time.After(time.Second)
 			}
 		case <-repeat:
 			repeat = time.After(time.Second)
@@ -77,7 +78,8 @@ func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 				check, repeat = nil, nil
 			}
 		case <-wentAway:
-			wentAway, reap = nil, time.After(time.Second) // many may go together
+			wentAway = nil
+			reap = time.After(time.Second) // many may go together
 		case now := <-reap:
 			wentAway, reap = s.members.wentAway, nil
 			if next := s.members.reap(now); !next.IsZero() {
@@ -108,7 +110,9 @@ func (s *Server) noteProbe(p memberlist.Probe) *recheck {
 		r.slow.RTT = p.RTT
 	case r.slow != nil && p.Result == memberlist.ProbeFirst:
 		f := *r.slow
-		f.RTT, f.Samples, r.slow = p.RTT, 1, nil
+		f.RTT = p.RTT
+		f.Samples = 1
+		r.slow = nil
 		s.publishLink("link-ok", "is normal again", r, &f)
 	}
 	return nil

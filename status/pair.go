@@ -53,7 +53,12 @@ func (s *Server) serveBetween(r *http.Request) (any, error) {
 		}
 		return Path{From: from.Name, To: to.Name, Text: human.Name(gone.Name) + " has " + gone.State + ", and is no longer pinged"}, nil
 	}
-	return Path{p.From, p.To, p.Sent, p.Answered, p.Lost, p.RTT, p.Spread, p.Unreachable, p.ReachedBy, p.String()}, err
+	return Path{
+		From: p.From, To: p.To,
+		Sent: p.Sent, Answered: p.Answered, Lost: p.Lost,
+		RTT: p.RTT, Spread: p.Spread,
+		Unreachable: p.Unreachable, ReachedBy: p.ReachedBy, Text: p.String(),
+	}, err
 }
 
 // servePair is GET /v1/pair?from=NAME&to=NAME&since=6h. It asks only these two members.

@@ -62,7 +62,8 @@ var globalMetrics = sync.OnceValue(func() *MetricSink {
 // NodeMetrics returns a sink that gets the metrics of this member from now on, with those of serf, broadcast and view
 // on top of it, and without Config.MetricLabels. Later calls return the same one. The global sink gets what it got before.
 func NodeMetrics(list *memberlist.Memberlist) *MetricSink {
-	m, sink := layer.Of(list).Meter, new(MetricSink)
+	m := layer.Of(list).Meter
+	sink := new(MetricSink)
 	sink.SetGauge([]string{meter.HealthScore.Name}, float32(list.GetHealthScore())) // it is reported only when it changes
 	if m.HasBus.Load() {
 		sink.SetGauge([]string{meter.BroadcastQueued.Name}, 0)
@@ -161,7 +162,8 @@ func (s *MetricSink) write(out *exposition) {
 	}
 	// Known series begin at 0, because Prometheus would otherwise miss their first increase.
 	for _, why := range reason.All() {
-		if name, labels := "memberlist_dropped", label("reason", why); s.series[name+labels] == nil {
+		const name = "memberlist_dropped"
+		if labels := label("reason", why); s.series[name+labels] == nil {
 			families[name] = append(families[name], series{labels: labels, kind: meter.Counter})
 		}
 	}
@@ -254,9 +256,10 @@ func appendName(b []byte, parts ...string) []byte {
 			b = append(b, '_')
 		}
 		for j, c := range []byte(part) {
-			isLetter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
+			isLower := 'a' <= c && c <= 'z'
+			isUpper := 'A' <= c && c <= 'Z'
 			isLaterDigit := '0' <= c && c <= '9' && i+j > 0 // a name must not begin with a digit
-			if allowed := isLetter || isLaterDigit; !allowed {
+			if allowed := isLower || isUpper || isLaterDigit; !allowed {
 				c = '_'
 			}
 			b = append(b, c)

@@ -53,7 +53,8 @@ func (v *viewPaths) serveStatus(*http.Request) (any, error) { return v.group.Sta
 // serveOwners is GET /v1/view/owners?key=KEY&n=1.
 func (v *viewPaths) serveOwners(r *http.Request) (any, error) {
 	p := httpapi.ParamsOf(r)
-	key, n := p.Get("key"), int(p.Number("n", 1, maxOwners))
+	key := p.Get("key")
+	n := int(p.Number("n", 1, maxOwners))
 	if p.Err != nil || n < 1 || !p.Has("key") {
 		return nil, httpapi.Errorf(http.StatusBadRequest, "key must be given, and n must be from 1 to %d", maxOwners)
 	}

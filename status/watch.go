@@ -60,7 +60,11 @@ func (s *Server) streamWatch(r *http.Request, out *httpapi.Sender) error {
 		select {
 		case e := <-changes:
 			now = watched(w)
-			now.Time, now.Up, now.Silent, now.Phi, now.By = e.At, e.Up, e.Silent, e.Phi, e.By
+			now.Time = e.At
+			now.Up = e.Up
+			now.Silent = e.Silent
+			now.Phi = e.Phi
+			now.By = e.By
 		case <-time.After(100 * time.Millisecond):
 			now = watched(w)
 		case <-r.Context().Done():
