@@ -21,7 +21,8 @@ func Shorten(names []string, width int) []string {
 	for i, name := range names {
 		words[i] = wordPattern.FindAllString(name, -1)
 	}
-	short, uses := slices.Clone(names), map[string]int{}
+	short := slices.Clone(names)
+	uses := map[string]int{}
 	for i, name := range names {
 		if utf8.RuneCountInString(name) > width {
 			short[i] = shorten(words[i], slices.Concat(words[:i], words[i+1:]), width)
@@ -64,7 +65,8 @@ func hasAt(words []string, place int, word string) bool {
 
 // rarest returns the place of the word, not yet kept, that the fewest others have in the same place, or -1.
 func rarest(words []string, kept []bool, others [][]string) int {
-	best, fewest := -1, len(others)+1
+	best := -1
+	fewest := len(others) + 1
 	for place, word := range words {
 		uses := 0
 		for _, other := range others {
