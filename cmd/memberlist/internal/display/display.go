@@ -50,7 +50,11 @@ func Hint(format, word string, known []string) string {
 		return ""
 	}
 	near := Nearest(word, known)
-	if n, letters := edits(near, word), len(near)+len(word); 5*n > letters && (n > 2 || 3*n > letters) {
+	n := edits(near, word)
+	letters := len(near) + len(word)
+	fewEdits := 5*n <= letters
+	smallSlip := n <= 2 && 3*n <= letters // in a short word
+	if !fewEdits && !smallSlip {
 		return ""
 	}
 	return "; the nearest is " + fmt.Sprintf(format, near)
