@@ -43,7 +43,8 @@ func widest(texts []string, most int) (pixels int) {
 
 // shorten cuts out the middle, because the names of hosts often differ only at one end.
 func shorten(text string, most int) string {
-	if r, keep := []rune(text), most/2-1; len(r) > most {
+	if r := []rune(text); len(r) > most {
+		keep := most/2 - 1
 		return string(r[:keep]) + ".." + string(r[len(r)-keep:])
 	}
 	return text

@@ -59,12 +59,15 @@ func (p *Picture) PNG() []byte {
 	n := len(p.Labels)
 	side := max(1, min(largeCell, matrixSide/max(n, 1)))
 	labels := widest(p.Labels, maxLabel)
-	upright, heading := labels >= side, lineHeight
+	upright := labels >= side
+	heading := lineHeight
 	if upright {
 		heading = labels + glyphWidth
 	}
-	left, top := margin+max(labels, width(corner))+glyphWidth, 2*margin+len(p.Above)*lineHeight+heading
-	bottom, scale := top+n*side+margin, margin+width(p.Low+" ")
+	left := margin + max(labels, width(corner)) + glyphWidth
+	top := 2*margin + len(p.Above)*lineHeight + heading
+	bottom := top + n*side + margin
+	scale := margin + width(p.Low+" ")
 	right := max(left+n*side, margin+max(widest(p.Above, maxLine), width(p.Below)), scale+scaleWidth+width(" "+p.High))
 
 	c := canvas{image.NewRGBA(image.Rect(0, 0, right+margin, bottom+2*lineHeight+2*margin))}
@@ -74,7 +77,8 @@ func (p *Picture) PNG() []byte {
 	}
 	c.write(margin, top-lineHeight, corner, black, false)
 	for i := 0; i < n; i += (glyphHeight + side - 1) / side {
-		label, middle := shorten(p.Labels[i], maxLabel), i*side+side/2
+		label := shorten(p.Labels[i], maxLabel)
+		middle := i*side + side/2
 		c.write(left-width(label+" "), top+middle-glyphHeight/2, label, black, false)
 		if upright {
 			c.write(left+middle-glyphHeight/2, top-glyphWidth, label, black, true)
@@ -104,7 +108,9 @@ func (c canvas) fill(r image.Rectangle, ink color.RGBA) {
 }
 
 func (c canvas) cell(left, top, side int, cell Cell) {
-	ground, ink, hasText := shade(cell.Shade), white, side == largeCell && !cell.Broken
+	ground := shade(cell.Shade)
+	ink := white
+	hasText := side == largeCell && !cell.Broken
 	switch {
 	case cell.Broken:
 		ground = red
