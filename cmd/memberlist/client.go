@@ -43,7 +43,8 @@ func (c *client) connect() (err error) {
 	c.agent = cmp.Or(c.agent, usertext.Value(os.Getenv("MEMBERLIST_AGENT")))
 	if strings.Contains(c.agent, "://") {
 		c.agent, c.token, _ = strings.Cut(c.agent, "#token=")
-		c.base, c.token = strings.TrimSuffix(c.agent, "/"), cmp.Or(c.token, usertext.Secret(os.Getenv("MEMBERLIST_TOKEN")))
+		c.base = strings.TrimSuffix(c.agent, "/")
+		c.token = cmp.Or(c.token, usertext.Secret(os.Getenv("MEMBERLIST_TOKEN")))
 		c.transport = cmp.Or(c.transport, http.DefaultTransport)
 		return nil
 	}
@@ -57,7 +58,8 @@ func (c *client) connect() (err error) {
 			return exitError{exitNoAgent, err.Error()}
 		}
 	}
-	c.base, c.transport = "http://localhost", &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	c.base = "http://localhost"
+	c.transport = &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", c.agent)
 	}}
 	return nil

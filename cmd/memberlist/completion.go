@@ -82,7 +82,8 @@ func candidates(before []string, typed string, std streams) (words []string) {
 	} else if err != nil {
 		return nil
 	}
-	c, previous := &client{streams: std}, before[len(before)-1]
+	c := &client{streams: std}
+	previous := before[len(before)-1]
 	fs, _ := v.flags(c)
 	if f := fs.Lookup(strings.TrimLeft(previous, "-")); f != nil && previous[0] == '-' && f.Name != "member" {
 		if value, _ := flag.UnquoteUsage(f); strings.Contains(value, "|") {

@@ -42,7 +42,8 @@ but no keys, tokens, handlers, webhook addresses or payloads.`,
 			if err != nil {
 				return err
 			}
-			archive, names := tarball(files), slices.Sorted(maps.Keys(files))
+			archive := tarball(files)
+			names := slices.Sorted(maps.Keys(files))
 			if err := os.WriteFile(*path, archive, 0o600); err != nil {
 				return err
 			}
@@ -66,7 +67,8 @@ func (c *client) gather(profileFor time.Duration) (files map[string][]byte, miss
 	files = map[string][]byte{}
 	failed := func(part string, cause error) bool {
 		if cause != nil {
-			missing, err = append(missing, part+": "+cause.Error()), cause
+			missing = append(missing, part+": "+cause.Error())
+			err = cause
 		}
 		return cause != nil
 	}

@@ -177,7 +177,9 @@ func until(patience time.Duration, cond func() bool) bool {
 func all(ms []*demoMember, begin time.Time, patience time.Duration, what string, told func(*demoMember) (time.Time, bool)) (first, last time.Duration, err error) {
 	var missing []*demoMember
 	ok := until(patience, func() bool {
-		missing, first, last = nil, 0, 0
+		missing = nil
+		first = 0
+		last = 0
 		for _, m := range ms {
 			at, ok := told(m)
 			if !ok {

@@ -60,7 +60,8 @@ func (n *demoNetwork) way(from, addr string) (loss float64, delay time.Duration)
 	}
 	for _, f := range n.faults {
 		if f.On && f.hits != nil && f.hits(from, to) {
-			loss, delay = max(loss, f.loss), delay+f.delay
+			loss = max(loss, f.loss)
+			delay += f.delay
 		}
 	}
 	return loss, delay
@@ -102,7 +103,8 @@ func (t rackTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn
 func (d *pageDemo) serveSwitch(r *http.Request) (any, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	p, faults := httpapi.ParamsOf(r), d.network.switches()
+	p := httpapi.ParamsOf(r)
+	faults := d.network.switches()
 	on := p.Choice("on", "yes", "no") == "yes"
 	i := slices.IndexFunc(faults, func(f demoFault) bool { return f.ID == p.Get("id") })
 	if i < 0 {

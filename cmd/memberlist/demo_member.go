@@ -36,7 +36,9 @@ type change struct {
 func demoConfig(name string, logs io.Writer) *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
 	c.Name = name
-	c.BindAddr, c.BindPort, c.AdvertisePort = "127.0.0.1", 0, 0
+	c.BindAddr = "127.0.0.1"
+	c.BindPort = 0
+	c.AdvertisePort = 0
 	// With eight members and the LAN configuration, some member misses about one
 	// update in a thousand, until the next push/pull. The demo does not wait for a
 	// push/pull, so it makes this less likely.

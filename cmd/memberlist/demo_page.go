@@ -68,7 +68,9 @@ func runPageDemo(addr string, out, logs io.Writer) error {
 }
 
 func (d *pageDemo) start() error {
-	d.hosts, d.network.rackAt, d.network.faults = map[string]*serf.Serf{}, map[string]string{}, demoFaults()
+	d.hosts = map[string]*serf.Serf{}
+	d.network.rackAt = map[string]string{}
+	d.network.faults = demoFaults()
 	for _, rack := range demoRacks {
 		for i := range demoRackSize {
 			if err := d.startHost(fmt.Sprint(rack, "-", i+1), 0); err != nil {
@@ -92,8 +94,12 @@ func (d *pageDemo) startHost(name string, port int) error {
 	c := demoConfig(name, d.logs)
 	c.Transport = rackTransport{transport, &d.network, rack}
 	// The intervals are short because a person waits. FlapHold is off because the same fault is switched on many times.
-	c.ProbeInterval, c.ProbeTimeout, c.GossipInterval = 250*time.Millisecond, 125*time.Millisecond, 50*time.Millisecond
-	c.HealInterval, c.PushPullInterval, c.FlapHold = 2*time.Second, 5*time.Second, -1
+	c.ProbeInterval = 250 * time.Millisecond
+	c.ProbeTimeout = 125 * time.Millisecond
+	c.GossipInterval = 50 * time.Millisecond
+	c.HealInterval = 2 * time.Second
+	c.PushPullInterval = 5 * time.Second
+	c.FlapHold = -1
 	c.EnableCompression = false // saves processor time
 	host, err := serf.Create(agent.SerfConfig(c, map[string]string{"zone": zone, "rack": rack}))
 	if err != nil {

@@ -127,7 +127,8 @@ func (d *demo) ask() error {
 	var got, want []string
 	var last time.Duration
 	for a := range response.Answers(context.Background()) {
-		got, last = append(got, a.From+tie+string(a.Payload)), a.Took
+		got = append(got, a.From+tie+string(a.Payload))
+		last = a.Took
 	}
 	if missing := response.Missing(); len(missing) > 0 {
 		return fmt.Errorf("%s did not answer within %v", listing(missing), demoPatience)
@@ -187,7 +188,8 @@ func (d *demo) spawn() (err error) {
 	}); err != nil {
 		return err
 	}
-	d.wired = time.Now().Add(3 * d.conf.ProbeInterval) // a member opens one wire in each interval
+	const wiringIntervals = 3 // a member opens one wire in each interval
+	d.wired = time.Now().Add(wiringIntervals * d.conf.ProbeInterval)
 	d.tell.say("%s, a child process on %s, is known to all", demoVictim, seed.latest(demoVictim).Address())
 	d.tell.note("Like every member, it gets idle connections to four others. When a process dies, its kernel ends them.")
 	return nil

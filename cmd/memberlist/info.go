@@ -137,7 +137,8 @@ func agreement(node status.Info, s status.Settings) string {
 	var differing []string
 	for hash, names := range s.ViewHashes {
 		if slices.Contains(names, node.Name) {
-			own, same = hash, len(names)-1
+			own = hash
+			same = len(names) - 1
 		} else {
 			differing = append(differing, names...)
 		}

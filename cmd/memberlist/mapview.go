@@ -52,11 +52,14 @@ const (
 // table returns the map as rows of text. Where long names would make it too wide, the rows get numbers and shorter
 // names, and the columns only these numbers.
 func (m *mapView) table() [][]string {
-	n, labels, headings := len(m.Places), m.labels(), m.labels()
+	n := len(m.Places)
+	labels := m.labels()
+	headings := m.labels()
 	var longest, width int
 	for _, label := range labels {
 		length := utf8.RuneCountInString(label)
-		longest, width = max(longest, length), width+max(cellWidth, length+2)
+		longest = max(longest, length)
+		width += max(cellWidth, length+2)
 	}
 	if longest > longHeading && longest+width > lineWidth {
 		labels = caption.Shorten(labels, max(leastLabel, lineWidth-n*cellWidth-len("1 ")))
@@ -125,7 +128,8 @@ func (m *mapView) text(cell int) (text string) {
 func (m *mapView) legend() string {
 	var cells strings.Builder
 	for i := range m.Values {
-		from, to := i/len(m.Places), i%len(m.Places)
+		from := i / len(m.Places)
+		to := i % len(m.Places)
 		if from != to || m.Places[from].Member == "" { // a member does not probe itself
 			cells.WriteString(strings.TrimLeft(m.text(i), "0123456789.ms%"))
 		}

@@ -97,7 +97,9 @@ func (c *client) printMembers(members []status.Member, states map[string]int) {
 	}
 	rows := [][]string{{"NAME", "ADDRESS", "STATE", "SINCE", "RTT", "LOSS", "TAGS"}}
 	for _, m := range members {
-		rtt, loss, tags := measured(m.RTT), noValue, agent.Tags(m.Tags).String()
+		rtt := measured(m.RTT)
+		loss := noValue
+		tags := agent.Tags(m.Tags).String()
 		if m.Self {
 			rtt = "(self)"
 		} else if m.Probes > 0 {

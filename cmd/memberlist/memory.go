@@ -34,7 +34,8 @@ func keepSmall(ctx context.Context) {
 		if now := allocated[0].Value.Uint64(); now-before >= releaseBytes || time.Since(released) >= releaseAfter {
 			runtime.GC() // the buffers in a sync.Pool survive one collection
 			debug.FreeOSMemory()
-			released, before = time.Now(), now
+			released = time.Now()
+			before = now
 		}
 	}
 }

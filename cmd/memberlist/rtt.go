@@ -60,9 +60,12 @@ func (c *client) measure(ends string, rounds int) (status.Path, error) {
 		var p status.Path
 		p, err = call[status.Path](c, "GET /v1/between?"+ends, nil)
 		if p.Answered > 0 {
-			sum.RTT, sum.Spread = min(sum.RTT, p.RTT), max(sum.Spread, p.Spread)
+			sum.RTT = min(sum.RTT, p.RTT)
+			sum.Spread = max(sum.Spread, p.Spread)
 		}
-		sum.Sent, sum.Answered, sum.Lost = sum.Sent+p.Sent, sum.Answered+p.Answered, sum.Lost+p.Lost
+		sum.Sent += p.Sent
+		sum.Answered += p.Answered
+		sum.Lost += p.Lost
 		sum.Text = memberlist.Path{From: sum.From, To: sum.To, Sent: sum.Sent, Answered: sum.Answered, RTT: sum.RTT}.String()
 	}
 	return sum, err
@@ -83,7 +86,8 @@ func pastRow(from, to string, c *linkmap.Cell) []string {
 	case c.Samples+c.Lost+c.Unanswered == 0:
 		return append(row, noValue, noValue, noValue, noValue, noValue, "0")
 	}
-	usual, samples := noValue, strconv.Itoa(c.Samples)
+	usual := noValue
+	samples := strconv.Itoa(c.Samples)
 	if c.Usual.High > 0 {
 		usual = c.Usual.String()
 	}
@@ -104,7 +108,9 @@ func (c *client) ownRoundTrips() error {
 		return exitError{exitNo, "the agent has measured no other member yet; to measure one now: memberlist rtt MEMBER"}
 	}
 	slices.SortStableFunc(members, memberOrders["rtt"])
-	best, median, worst := members[n-1], members[n/2], members[0]
+	best := members[n-1]
+	median := members[n/2]
+	worst := members[0]
 	if !c.printedJSON(map[string]any{"best": best, "median": median, "worst": worst, "members": n}) {
 		row := func(rank string, m status.Member) []string {
 			return []string{rank, human.Name(m.Name), measured(m.RTT), age(m.Measured) + " ago"}

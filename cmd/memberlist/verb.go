@@ -70,7 +70,8 @@ func (v verb) run(words []string, std streams) error {
 
 func (v verb) usage(w io.Writer) {
 	fs, _ := v.flags(new(client))
-	line, flags := strings.TrimSpace(v.name+" "+v.args), describeFlags(fs, v.groups)
+	line := strings.TrimSpace(v.name + " " + v.args)
+	flags := describeFlags(fs, v.groups)
 	if flags != "" {
 		line += " [flags]"
 	}

@@ -58,7 +58,9 @@ func (c *client) showView() error {
 }
 
 func (c *client) printView(s viewstatus.Status) {
-	view, lease, voters := "none yet", "none: "+s.NoLease, "none known"
+	view := "none yet"
+	lease := "none: " + s.NoLease
+	voters := "none known"
 	if s.Number > 0 {
 		view = fmt.Sprintf("%d of epoch %d, %s, %s", s.Number, s.Epoch, display.Count(s.Members, "member"), leaderText(s.Leader))
 	} else if s.Epoch > 0 {
@@ -77,7 +79,8 @@ func (c *client) printView(s viewstatus.Status) {
 	}
 	rows := [][]string{{"member", fmt.Sprintf("%s (%s)", human.Name(s.Name), s.Role)}, {"view", view}, {"lease", lease}, {"voters", voters}}
 	for _, v := range s.Voters {
-		zone, state := noValue, isOrNot(v.InReach, "in reach")
+		zone := noValue
+		state := isOrNot(v.InReach, "in reach")
 		if v.Zone != "" {
 			zone = "zone " + human.Name(v.Zone)
 		}

@@ -96,7 +96,9 @@ func (c *client) watchEvents(ctx context.Context, level string, past bool) error
 // overwrite each other. A pipe gets one of them a second.
 func (c *client) watchMember(ctx context.Context, params url.Values) error {
 	var shown time.Time
-	repaints, erase, up := isTerminal(c.out), "", true
+	repaints := isTerminal(c.out)
+	erase := ""
+	up := true
 	err := follow(ctx, c, "POST /v1/watch?"+params.Encode(), nil, 100*time.Millisecond, func(w status.Watched) bool {
 		phiGrows := w.Up && w.Phi >= 0.05
 		kept := w.By != "" || phiGrows
@@ -117,7 +119,8 @@ func (c *client) watchMember(ctx context.Context, params url.Values) error {
 }
 
 func watchLine(w status.Watched) string {
-	state, end := "up", fmt.Sprintf("P50 %s  P99 %s", measured(w.P50), measured(w.P99))
+	state := "up"
+	end := fmt.Sprintf("P50 %s  P99 %s", measured(w.P50), measured(w.P99))
 	if !w.Up {
 		state, end = "DOWN", ""
 	}
