@@ -52,7 +52,8 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 // checkAdvertised refuses the library's fallback to loopback. An agent that starts before its host has an
 // address must fail, so that it is started again.
 func checkAdvertised(c *memberlist.Config, advertised net.IP) error {
-	if c.Transport == nil && c.AdvertiseAddr == "" && net.ParseIP(c.BindAddr).IsUnspecified() && advertised.IsLoopback() {
+	libraryChooses := c.Transport == nil && c.AdvertiseAddr == "" && net.ParseIP(c.BindAddr).IsUnspecified()
+	if libraryChooses && advertised.IsLoopback() {
 		return fmt.Errorf("-bind %q: no private IP address found, and explicit IP not provided; %s", c.BindAddr, hostaddr.Advice("-advertise"))
 	}
 	return nil
@@ -63,7 +64,8 @@ func checkAdvertised(c *memberlist.Config, advertised net.IP) error {
 func splitAddress(text, host string, port int) (string, int, error) {
 	h, p, err := net.SplitHostPort(text)
 	if err != nil { // there is no port
-		h, p = text, strconv.Itoa(port)
+		h = text
+		p = strconv.Itoa(port)
 	}
 	if h != "" || err != nil {
 		ip, err := lookUp(h)

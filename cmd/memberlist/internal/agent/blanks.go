@@ -22,7 +22,8 @@ func (l layers) checkBlanks() error {
 			return fmt.Errorf("-%s has no address; to start alone, leave it out", name)
 		}
 	}
-	hasKey, hasRPCKey := o.key+o.keyFile != "", o.rpc.key+o.rpc.keyFile != ""
+	hasKey := o.key+o.keyFile != ""
+	hasRPCKey := o.rpc.key+o.rpc.keyFile != ""
 	for _, s := range []struct {
 		name    string
 		ok      bool

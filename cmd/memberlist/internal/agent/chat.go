@@ -64,7 +64,8 @@ func parseChat(b []byte) (m chatMessage, ok bool) {
 	if n > uint64(min(len(b), chatNameMax)) || len(b[n:]) > chatTextMax {
 		return m, false
 	}
-	m.from, m.text = string(b[:n]), string(b[n:])
+	m.from = string(b[:n])
+	m.text = string(b[n:])
 	return m, true
 }
 

@@ -76,47 +76,16 @@ func (o *Options) config() (*memberlist.Config, error) {
 	c := o.timing.config()
 	c.KeepLossyMembers = o.keepLossy
 	o.plain = o.plain || o.meta != ""
-	if o.plain && len(o.tags) > 0 {
-		return nil, errors.New("-plain and -meta exclude -tag: a plain member has no tags, events or queries")
+	if err := o.readTags(); err != nil {
+		return nil, err
 	}
-	if usertext.LooksLikeKey(o.tags["encrypt_key"]) {
-		return nil, errors.New("-tag: encrypt_key is among the tags, where it would be published and encrypt nothing; move it out of their braces")
+	if err := o.parseSeeds(); err != nil {
+		return nil, err
 	}
-	var err error
-	o.savedTags, err = readTagFiles(o.serf.tagsFile)
-	if errors.Is(err, os.ErrPermission) {
-		return nil, fmt.Errorf("-tags-file: %w; use the agent's user, or let this one read the file", err)
-	} else if err != nil {
-		return nil, fmt.Errorf("-tags-file: %w; repair the file, or delete it to start with the configured tags", err)
-	} else if o.serf.named && o.serf.tagsFile != "" && len(o.tags) > 0 {
-		return nil, errors.New("-tags-file excludes -tag, -role and tags in the settings; put these tags into the file")
-	} else if o.serf.named { // the file is all there is, so a tag that is no longer configured stays
-		o.savedTags.base = nil
-	}
-	for _, from := range []struct {
-		flag, advice string
-		tags         Tags
-	}{
-		{"tag", "", o.tags},
-		{"tags-file", "; take some out of " + o.serf.tagsFile + ", or delete it to start with the configured tags", o.savedTags.with(o.tags)},
-	} {
-		if size := from.tags.size(); size > memberlist.MetaMaxSize {
-			return nil, fmt.Errorf("-%s: the tags take %d bytes, and may take %d%s", from.flag, size, memberlist.MetaMaxSize, from.advice)
-		}
-	}
-	o.startSeeds, err = seeds.Parse(o.serf.startJoin...)
-	if err != nil {
-		return nil, fmt.Errorf("-start-join %w", err)
-	}
-	o.seeds, err = seeds.Parse(o.join...)
-	if err != nil {
-		return nil, fmt.Errorf("-join %w", err)
-	}
-	if o.joinOnce && len(o.join) == 0 {
-		return nil, errors.New("-join-once needs an address to -join")
-	}
+
 	o.name = cmp.Or(o.name, c.Name)
-	c.Name, c.ProbeHistory = o.name, cmp.Or(o.history, -1)
+	c.Name = o.name
+	c.ProbeHistory = cmp.Or(o.history, -1)
 	if o.serf.conf.ValidateNodeNames && !validName.MatchString(o.name) {
 		return nil, fmt.Errorf("-name %q: -validate-node-names allows 128 letters, digits, dashes and dots", o.name)
 	}
@@ -128,18 +97,76 @@ func (o *Options) config() (*memberlist.Config, error) {
 	if err := o.addresses(c); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.keys(c), o.identity.apply(c, o.PrintConfig)); err != nil {
+	if err := o.protect(c); err != nil {
 		return nil, err
 	}
-	c.GossipVerifyIncoming, c.GossipVerifyOutgoing = o.plaintext == "refuse", o.plaintext != "send"
+	return c, c.Validate()
+}
+
+// readTags reads -tags-file, and checks the tags.
+func (o *Options) readTags() error {
+	if o.plain && len(o.tags) > 0 {
+		return errors.New("-plain and -meta exclude -tag: a plain member has no tags, events or queries")
+	}
+	if usertext.LooksLikeKey(o.tags["encrypt_key"]) {
+		return errors.New("-tag: encrypt_key is among the tags, where it would be published and encrypt nothing; move it out of their braces")
+	}
+	var err error
+	o.savedTags, err = readTagFiles(o.serf.tagsFile)
+	if errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("-tags-file: %w; use the agent's user, or let this one read the file", err)
+	} else if err != nil {
+		return fmt.Errorf("-tags-file: %w; repair the file, or delete it to start with the configured tags", err)
+	} else if o.serf.named && o.serf.tagsFile != "" && len(o.tags) > 0 {
+		return errors.New("-tags-file excludes -tag, -role and tags in the settings; put these tags into the file")
+	} else if o.serf.named { // the file is all there is, so a tag that is no longer configured stays
+		o.savedTags.base = nil
+	}
+	for _, from := range []struct {
+		flag, advice string
+		tags         Tags
+	}{
+		{"tag", "", o.tags},
+		{"tags-file", "; take some out of " + o.serf.tagsFile + ", or delete it to start with the configured tags", o.savedTags.with(o.tags)},
+	} {
+		if size := from.tags.size(); size > memberlist.MetaMaxSize {
+			return fmt.Errorf("-%s: the tags take %d bytes, and may take %d%s", from.flag, size, memberlist.MetaMaxSize, from.advice)
+		}
+	}
+	return nil
+}
+
+// parseSeeds parses -start-join and -join.
+func (o *Options) parseSeeds() (err error) {
+	o.startSeeds, err = seeds.Parse(o.serf.startJoin...)
+	if err != nil {
+		return fmt.Errorf("-start-join %w", err)
+	}
+	o.seeds, err = seeds.Parse(o.join...)
+	if err != nil {
+		return fmt.Errorf("-join %w", err)
+	}
+	if o.joinOnce && len(o.join) == 0 {
+		return errors.New("-join-once needs an address to -join")
+	}
+	return nil
+}
+
+// protect gives c its keys, its identity, and its policies for plaintext and replay attacks.
+func (o *Options) protect(c *memberlist.Config) error {
+	if err := cmp.Or(o.keys(c), o.identity.apply(c, o.PrintConfig)); err != nil {
+		return err
+	}
+	c.GossipVerifyIncoming = o.plaintext == "refuse"
+	c.GossipVerifyOutgoing = o.plaintext != "send"
 	if !c.GossipVerifyIncoming && (!c.EncryptionEnabled() || o.seal != memberlist.SealCompatible) {
-		return nil, fmt.Errorf("-plaintext %s needs -key-file or -key, and -seal compatible", o.plaintext)
+		return fmt.Errorf("-plaintext %s needs -key-file or -key, and -seal compatible", o.plaintext)
 	}
 	c.SealPolicy = o.seal
 	if o.seal != memberlist.SealCompatible && !c.EncryptionEnabled() {
-		return nil, fmt.Errorf("-seal %v needs -key-file or -key", o.seal)
+		return fmt.Errorf("-seal %v needs -key-file or -key", o.seal)
 	}
-	return c, c.Validate()
+	return nil
 }
 
 // warnFunc is slog.Logger.Warn.

@@ -69,7 +69,9 @@ func filesAt(path string) (files []string, err error) {
 		return nil, err
 	}
 	for _, e := range entries {
-		switch name, file := strings.ToLower(e.Name()), filepath.Join(path, e.Name()); {
+		name := strings.ToLower(e.Name())
+		file := filepath.Join(path, e.Name())
+		switch {
 		case strings.HasPrefix(name, ".#"), strings.HasPrefix(name, "~$"), strings.HasPrefix(name, "._"): // of Emacs, Office and macOS
 		case strings.HasSuffix(name, ".json"):
 			files = append(files, file)

@@ -43,7 +43,8 @@ func (l Line) Format(layout string) string {
 			parts = append(parts, text)
 		}
 	}
-	tags, text := Tags(l.Tags).String(), strconv.Quote(l.Text)
+	tags := Tags(l.Tags).String()
+	text := strconv.Quote(l.Text)
 	if l.Event.Event == "log" { // slog has quoted its parts
 		text = l.Text
 	}
@@ -90,7 +91,8 @@ func (a *Agent) print(l Line) {
 			l.Text = ""
 		}
 	}
-	l.ID, l.Time = 0, cmp.Or(l.Time, time.Now())
+	l.ID = 0
+	l.Time = cmp.Or(l.Time, time.Now())
 	if a.o.JSON || a.o.events == "json" {
 		display.JSON(a.process.Out, l)
 	} else if !a.o.serf.named || a.o.stdin || a.o.events != "" { // Serf's agent has its events in the log

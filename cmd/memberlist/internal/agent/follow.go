@@ -39,8 +39,11 @@ var errPlainCluster = errors.New("the cluster is plain")
 
 // mayFollow reports whether an agent with these options may become plain.
 func (o *Options) mayFollow() bool {
-	return !o.plain && !o.serf.named && !slices.ContainsFunc(o.join, isList) &&
-		!slices.ContainsFunc(o.Settings, func(s Setting) bool { return s.Source != "default" && !slices.Contains(plainFlags, s.Name) })
+	if o.plain || o.serf.named || slices.ContainsFunc(o.join, isList) {
+		return false
+	}
+	needsSerf := func(s Setting) bool { return s.Source != "default" && !slices.Contains(plainFlags, s.Name) }
+	return !slices.ContainsFunc(o.Settings, needsSerf)
 }
 
 // noticePlainCluster closes a.plainCluster and reports true if the agent is to start again as a plain member.
@@ -55,7 +58,10 @@ func (a *Agent) noticePlainCluster() bool {
 // awaitPlainCluster is for seeds that start after this agent. It returns when the agent has had another member,
 // or with the result of noticePlainCluster.
 func (a *Agent) awaitPlainCluster() (plain bool) {
-	for len(a.o.join) > 0 && a.o.mayFollow() && !a.ready.Load() && wait.Sleep(a.ctx, rereadAlone) {
+	if len(a.o.join) == 0 {
+		return false
+	}
+	for a.o.mayFollow() && !a.ready.Load() && wait.Sleep(a.ctx, rereadAlone) {
 		if a.noticePlainCluster() {
 			return true
 		}
@@ -66,7 +72,9 @@ func (a *Agent) awaitPlainCluster() (plain bool) {
 // startPlain starts the plain agent that takes the place of a, which is closed. It has the same address and keys.
 func (a *Agent) startPlain() (*Agent, error) {
 	o := *a.o
-	o.plain, o.followed, o.keyVersion = true, true, a.current.Load().keyVersion
+	o.plain = true
+	o.followed = true
+	o.keyVersion = a.current.Load().keyVersion
 	o.Config = a.unusedConfig
 	o.Config.BindPort, o.Config.AdvertisePort = a.o.Config.BindPort, a.o.Config.AdvertisePort
 	return startAgent(&o, a.rawProcess, a.input)

@@ -58,7 +58,10 @@ func (a *Agent) notifySystemd(state string) {
 	}
 }
 
-// watchdogLoop tells systemd three times in each WatchdogSec that the agent works, until it stops.
+// watchdogNotices is how often the agent notifies systemd in each WatchdogSec.
+const watchdogNotices = 3
+
+// watchdogLoop tells systemd that the agent works, until it stops.
 func (a *Agent) watchdogLoop() {
 	micros, _ := strconv.ParseInt(a.o.getenv("WATCHDOG_USEC"), 10, 48)
 	pid := a.o.getenv("WATCHDOG_PID")
@@ -66,7 +69,7 @@ func (a *Agent) watchdogLoop() {
 	if micros <= 0 || forOtherProcess {
 		return
 	}
-	for wait.Sleep(a.ctx, time.Duration(micros)*time.Microsecond/3) {
+	for wait.Sleep(a.ctx, time.Duration(micros)*time.Microsecond/watchdogNotices) {
 		a.checkAlive()
 		a.notifySystemd("WATCHDOG=1")
 	}

@@ -30,15 +30,17 @@ func (o *identityOptions) addFlags(fs *flag.FlagSet) {
 }
 
 func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
+	needsFile := o.certificate != "" || len(o.authorities) > 0 || o.require
 	switch {
-	case o.file == "" && (o.certificate != "" || len(o.authorities) > 0 || o.require):
+	case o.file == "" && needsFile:
 		return errors.New("-certificate, -authority and -require-identity need -identity")
 	case o.file == "":
 		return nil
 	case o.require && len(o.authorities) > 0 && o.certificate == "":
 		return errors.New("-require-identity with -authority needs -certificate: see memberlist help authority")
 	}
-	if checkOnly && o.certificate == "" && isMissing(o.file) && !usertext.LooksLikeKey(o.file) {
+	startWouldMakeFile := checkOnly && o.certificate == "" && isMissing(o.file)
+	if startWouldMakeFile && !usertext.LooksLikeKey(o.file) {
 		if err := o.cannotMake(checkDirectoryOf(o.file)); err != nil {
 			return err
 		}

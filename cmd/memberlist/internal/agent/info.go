@@ -40,9 +40,11 @@ func (a *Agent) serveInfo(*http.Request) (any, error) {
 		info.ReloadError = *text
 	}
 	info.HandlerBacklog, _ = a.handlers.Backlog()
-	before, now := a.earlierTraffic.Load(), trafficNow()
+	before := a.earlierTraffic.Load()
+	now := trafficNow()
 	seconds := max(1, now.at.Sub(before.at).Seconds())
-	info.In, info.Out = (now.in-before.in)/seconds, (now.out-before.out)/seconds
+	info.In = (now.in - before.in) / seconds
+	info.Out = (now.out - before.out) / seconds
 	info.Queue = int(status.GlobalMetrics().Value("memberlist.queue.broadcasts"))
 	if !a.o.plain {
 		info.Serf = a.node.Stats()

@@ -52,19 +52,44 @@ func LoadAsSerf(args []string, lookupEnv func(string) (string, bool)) (*Options,
 
 func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*Options, error) {
 	o := &Options{args: args, lookupEnv: lookupEnv}
-	o.serf.named, o.serf.telemetry.dump = asSerf, asSerf
-	l := layers{o, new(flag.FlagSet), map[string][]string{}, map[string]string{}}
+	o.serf.named = asSerf
+	o.serf.telemetry.dump = asSerf
+	l := layers{o: o, flags: new(flag.FlagSet), sources: map[string][]string{}, blanks: map[string]string{}}
 	o.AddFlags(l.flags)
-	words, err := o.serf.translate(l.flags, args)
-	if err != nil {
+
+	if err := l.readArguments(asSerf); err != nil {
 		return nil, err
+	}
+	if err := cmp.Or(l.readEnvironment(), l.readFiles(), l.checkBlanks()); err != nil {
+		return nil, err
+	}
+	if o.serf.merges && o.serf.role != "" {
+		o.tags["role"] = o.serf.role
+	}
+	for name, value := range serfDefaults {
+		l.set(name, []string{value}, "default", !asSerf || l.sources[name] != nil)
+	}
+
+	if err := o.check(); err != nil {
+		return nil, l.nameSource(err)
+	}
+	l.listSettings()
+	return o, nil
+}
+
+// readArguments sets the flags of the command line, which is the strongest source.
+func (l layers) readArguments(asSerf bool) error {
+	o := l.o
+	words, err := o.serf.translate(l.flags, o.args)
+	if err != nil {
+		return err
 	}
 	o.ignored, err = option.Parse(l.flags, words)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if len(o.ignored) > 0 && !asSerf {
-		return nil, fmt.Errorf("unexpected argument %q", o.ignored[0])
+		return fmt.Errorf("unexpected argument %q", o.ignored[0])
 	}
 	for _, dir := range o.serf.skipped {
 		if names := unreadIn(dir); len(names) > 0 {
@@ -81,27 +106,32 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 			o.warnf("all users of this host can read -key in the list of processes; use -key-file or MEMBERLIST_KEY")
 		}
 	})
-	if err := cmp.Or(l.readEnvironment(), l.readFiles(), l.checkBlanks()); err != nil {
-		return nil, err
+	return nil
+}
+
+// nameSource adds the variable or the file to an error that begins with a flag, because the user
+// may not have typed that flag.
+func (l layers) nameSource(err error) error {
+	name, _ := cutWord(err.Error())
+	from := l.sources[strings.Trim(name, "-:")]
+	if len(from) == 0 || from[0] == "flag" || from[0] == "default" {
+		return err
 	}
-	if o.serf.merges && o.serf.role != "" {
-		o.tags["role"] = o.serf.role
-	}
-	for name, value := range serfDefaults {
-		l.set(name, []string{value}, "default", !asSerf || l.sources[name] != nil)
-	}
-	if err := o.check(); err != nil {
-		// The error begins with a flag, which the user may not have typed.
-		name, _ := cutWord(err.Error())
-		if from := l.sources[strings.Trim(name, "-:")]; len(from) > 0 && from[0] != "flag" && from[0] != "default" {
-			err = fmt.Errorf("%s: %w", from[0], err)
-		}
-		return nil, err
-	}
+	return fmt.Errorf("%s: %w", from[0], err)
+}
+
+// listSettings fills Options.Settings.
+func (l layers) listSettings() {
+	o := l.o
 	l.flags.VisitAll(func(f *flag.Flag) {
-		s := Setting{f.Name, f.Value.String(), cmp.Or(strings.Join(slices.Compact(l.sources[f.Name]), ", "), "default")}
-		if tags := o.savedTags.with(o.tags); f.Name == "tag" && o.PrintConfig && !o.plain && !maps.Equal(tags, o.tags) {
-			s.Value, s.Source = tags.String(), strings.TrimPrefix(s.Source+", "+o.serf.tagsFile, "default, ")
+		sources := strings.Join(slices.Compact(l.sources[f.Name]), ", ")
+		s := Setting{Name: f.Name, Value: f.Value.String(), Source: cmp.Or(sources, "default")}
+
+		tags := o.savedTags.with(o.tags)
+		printsTags := f.Name == "tag" && o.PrintConfig && !o.plain
+		if printsTags && !maps.Equal(tags, o.tags) {
+			s.Value = tags.String()
+			s.Source = strings.TrimPrefix(s.Source+", "+o.serf.tagsFile, "default, ")
 		}
 		if s.Value != "" && slices.Contains(secretFlags, f.Name) {
 			s.Value = "(hidden)"
@@ -110,7 +140,6 @@ func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*O
 			o.Settings = append(o.Settings, s)
 		}
 	})
-	return o, nil
 }
 
 func (o *Options) warnf(format string, args ...any) {
@@ -173,7 +202,12 @@ func CheckVariables(fs *flag.FlagSet, environ []string) error {
 	})
 	for _, entry := range environ {
 		name, _, _ := strings.Cut(entry, "=")
-		if rest, ok := strings.CutPrefix(name, variablePrefix); ok && !slices.Contains(known, rest) && !notASetting.MatchString(entry) && !ofInstallation.MatchString(rest) {
+		rest, hasPrefix := strings.CutPrefix(name, variablePrefix)
+		if !hasPrefix || slices.Contains(known, rest) {
+			continue
+		}
+		hasOtherUse := notASetting.MatchString(entry) || ofInstallation.MatchString(rest)
+		if !hasOtherUse {
 			typed := strings.ToLower(rest)
 			if own := serfFlags[cmp.Or(serfKeys[typed], strings.ReplaceAll(typed, "_", "-"))]; own != "" {
 				return fmt.Errorf("unknown variable %s; use %s", name, variableOf(own))
@@ -196,7 +230,8 @@ func (l layers) readEnvironment() (err error) {
 			err = fmt.Errorf("%s takes one line", variable)
 		}
 		if f.Name == "config" && len(values) > 0 { // the files of the flag are added, and win
-			l.o.configPaths, l.sources[f.Name] = append(values, l.o.configPaths...), append(l.sources[f.Name], variable)
+			l.o.configPaths = append(values, l.o.configPaths...)
+			l.sources[f.Name] = append(l.sources[f.Name], variable)
 			return
 		}
 		err = cmp.Or(err, l.set(f.Name, values, variable, l.sources[f.Name] != nil))
@@ -245,11 +280,7 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 		case asksForMDNS(name), name == "msgpackusenewtimeformat": // no message has a time
 			continue
 		case f == nil:
-			known := slices.Sorted(maps.Keys(serfKeys))
-			for _, name := range option.Names(l.flags) {
-				known = append(known, name, strings.ReplaceAll(name, "-", "_"))
-			}
-			return fmt.Errorf("%s: unknown key %q%s", path, key, option.Hint("%q", key, known))
+			return fmt.Errorf("%s: unknown key %q%s", path, key, option.Hint("%q", key, l.knownKeys()))
 		case isSingle(f) && len(values) > 1:
 			return fmt.Errorf("%s: %s takes one value", path, key)
 		case len(values) == 0:
@@ -272,17 +303,31 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 		for i, value := range values {
 			values[i] = d.ownValue(typed, value)
 		}
-		hasItsOneValue := isSingle(f) && l.sources[name] != nil
-		overridden := stronger[name] != nil || hasItsOneValue
-		switchesOn := stronger[name] == nil && option.IsSwitch(f) && slices.Equal(values, []string{"true"})
-		if d.merges && (!isSingle(f) || switchesOn) {
-			overridden = false // Serf adds lists up, and keeps a switch on that any file has switched on
-		}
-		if err := l.set(name, values, path, overridden); err != nil {
+		if err := l.set(name, values, path, l.isOverridden(f, values, stronger)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// knownKeys returns the keys that a file may have.
+func (l layers) knownKeys() []string {
+	known := slices.Sorted(maps.Keys(serfKeys))
+	for _, name := range option.Names(l.flags) {
+		known = append(known, name, strings.ReplaceAll(name, "-", "_"))
+	}
+	return known
+}
+
+// isOverridden reports whether a stronger source or a later file wins over a file's values for f.
+func (l layers) isOverridden(f *flag.Flag, values []string, stronger map[string][]string) bool {
+	hasStronger := stronger[f.Name] != nil
+	switchesOn := !hasStronger && option.IsSwitch(f) && slices.Equal(values, []string{"true"})
+	if l.o.serf.merges && (!isSingle(f) || switchesOn) {
+		return false // Serf adds lists up, and keeps a switch on that any file has switched on
+	}
+	hasItsOneValue := isSingle(f) && l.sources[f.Name] != nil
+	return hasStronger || hasItsOneValue
 }
 
 // isText reports whether a JSON value has neither a boolean nor an object.

@@ -40,9 +40,11 @@ func (a *Agent) openLog() error {
 		own = slog.NewJSONHandler(errs, &slog.HandlerOptions{Level: level})
 	} else if a.o.serf.named {
 		a.console.out, a.taps.keep = a.process.Out, level
-		own, taps = lineHandler{level: level, write: a.console.log}, lineHandler{level: &a.taps, write: a.taps.send}
+		own = lineHandler{level: level, write: a.console.log}
+		taps = lineHandler{level: &a.taps, write: a.taps.send}
 	}
-	all, telemetry := []slog.Handler{own, taps}, a.o.serf.telemetry
+	all := []slog.Handler{own, taps}
+	telemetry := a.o.serf.telemetry
 	if telemetry.syslog {
 		w, err := dialSyslog(telemetry.facilityNumber(), map[bool]string{false: "memberlist", true: "serf"}[a.o.serf.named])
 		if err != nil {

@@ -22,8 +22,12 @@ import (
 // SerfConfig returns the settings that the agent and the demo have in common.
 func SerfConfig(list *memberlist.Config, tags map[string]string) *serf.Config {
 	c := serf.DefaultConfig()
-	c.MemberlistConfig, c.NodeName, c.Tags = list, list.Name, tags
-	c.Slog, c.Logger, c.LogOutput = list.Slog, list.Logger, list.LogOutput
+	c.MemberlistConfig = list
+	c.NodeName = list.Name
+	c.Tags = tags
+	c.Slog = list.Slog
+	c.Logger = list.Logger
+	c.LogOutput = list.LogOutput
 	c.ProtocolVersion = serf.ProtocolVersionMax // as Serf's agent
 	c.LeavePropagateDelay = 0                   // a person waits for the end of Leave
 	c.EnableNameConflictResolution = false      // the operator decides which node stops
@@ -35,7 +39,9 @@ func (a *Agent) createMember(in inbox) (err error) {
 	conf := a.o.Config
 	conf.Slog = slog.New(quietShutdown{a.log.Handler()})
 	if a.console.out != nil {
-		conf.Slog, conf.LogOutput, conf.Logger = nil, nil, log.New(libraryLog{a.log}, "", 0)
+		conf.Slog = nil
+		conf.LogOutput = nil
+		conf.Logger = log.New(libraryLog{a.log}, "", 0)
 	}
 	if a.o.plain {
 		a.delegate = newPlainDelegate(a.o.meta, a.o.chats(), a.printMessage)
@@ -45,7 +51,9 @@ func (a *Agent) createMember(in inbox) (err error) {
 	} else {
 		a.unusedConfig = conf.Clone()
 		c := SerfConfig(conf, a.o.savedTags.with(a.o.tags))
-		c.EventCh, c.BroadcastTimeout, c.KeyringFile = in.events, a.o.leaveTimeout, a.o.keyFile
+		c.EventCh = in.events
+		c.BroadcastTimeout = a.o.leaveTimeout
+		c.KeyringFile = a.o.keyFile
 		if a.o.lockKeys {
 			c.KeyManagers = []string{}
 		}

@@ -74,7 +74,9 @@ func (a *Agent) wantedKey(r *memberlist.Readiness) (wanted memberlist.KeyReadine
 	for _, u := range a.o.Config.Keyring.Usage() {
 		i := slices.IndexFunc(r.Keys, func(k memberlist.KeyReadiness) bool { return k.ID == u.ID })
 		if touched := swim.MaxTime(u.Added, u.Chosen); i >= 0 && touched.After(last) {
-			wanted, known, last = r.Keys[i], true, touched
+			wanted = r.Keys[i]
+			known = true
+			last = touched
 		}
 	}
 	return wanted, known
@@ -94,7 +96,8 @@ func stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness, byFile bo
 	var others, behind []string
 	for _, k := range r.Keys {
 		if k.ID != key.ID {
-			others, behind = append(others, k.ID.String()), append(behind, k.Using...)
+			others = append(others, k.ID.String())
+			behind = append(behind, k.Using...)
 		}
 	}
 	slices.Sort(behind)

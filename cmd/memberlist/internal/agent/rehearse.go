@@ -88,7 +88,8 @@ func (r rehearsal) ports() error {
 		}
 		isAll := func(ip net.IP) bool { return ip == nil || ip.IsUnspecified() }
 		for _, u := range used {
-			if u.Port == at.Port && (u.IP.Equal(at.IP) || isAll(u.IP) || isAll(at.IP)) {
+			sharesIP := u.IP.Equal(at.IP) || isAll(u.IP) || isAll(at.IP)
+			if u.Port == at.Port && sharesIP {
 				return fmt.Errorf("-%s and -%s both have the port %d", u.flag, l.flag, at.Port)
 			}
 		}
@@ -117,7 +118,10 @@ func tryPort(addr string, udpToo bool) error {
 func (r rehearsal) member() error {
 	try := func(ip string) error {
 		o := *r.Options
-		o.keyFile, o.serf.tagsFile, o.serf.conf.SnapshotPath, o.Config = "", "", "", o.Config.Clone()
+		o.keyFile = ""
+		o.serf.tagsFile = ""
+		o.serf.conf.SnapshotPath = ""
+		o.Config = o.Config.Clone()
 		o.Config.BindAddr, o.Config.BindPort = ip, 0
 		a := &Agent{o: &o, log: r.log}
 		if err := a.createMember(inbox{events: make(chan serf.Event, 16)}); err != nil {

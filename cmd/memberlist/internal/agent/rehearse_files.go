@@ -54,7 +54,9 @@ func (r rehearsal) socketFile() error {
 			return fmt.Errorf("-socket %s: %w", r.socket, err)
 		}
 		err := cmp.Or(mayMake(r.socket), mayShare(r.socket, r.gid))
-		if _, missing := os.Lstat(r.socket); missing == nil && !isStale(r.socket) {
+		_, statErr := os.Lstat(r.socket)
+		exists := statErr == nil
+		if exists && !isStale(r.socket) {
 			err = errSocketInUse
 		}
 		if err != nil {

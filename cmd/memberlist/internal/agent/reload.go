@@ -51,17 +51,10 @@ func (a *Agent) reload() (result reloadResult) {
 		return reloadResult{err: err}
 	}
 	next.plain = next.plain || a.o.followed
-	if next.plain != a.o.plain || next.keyFile != a.o.keyFile || (next.key == "") != (a.o.key == "") {
-		return reloadResult{err: errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")}
+	if err := a.checkReloadable(next); err != nil {
+		return reloadResult{err: err}
 	}
-	if next.plaintext != a.o.plaintext || next.lockKeys != a.o.lockKeys { // after "reloaded" the operator would rely on them
-		return reloadResult{err: errors.New("a change of -plaintext or -lock-keys takes a restart")}
-	}
-	if !a.o.plain { // only this goroutine changes the configured tags
-		if size := rebase(a.node.LocalMember().Tags, a.tags.configured, next.tags).size(); size > memberlist.MetaMaxSize {
-			return reloadResult{err: fmt.Errorf("-tag: with those that the subcommand tags has set, the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)}
-		}
-	}
+
 	if err := a.list.SetSealPolicy(next.seal); err != nil {
 		return reloadResult{err: fmt.Errorf("-seal: %w", err)}
 	}
@@ -70,17 +63,8 @@ func (a *Agent) reload() (result reloadResult) {
 	if !slices.Equal(before.join, next.join) {
 		a.reloads.seeds.noteChange()
 	}
-	// The same -key as before, or a file that the agent could not write, must not undo a rotation.
-	switch {
-	case next.keyVersion == before.keyVersion:
-	case next.serf.named: // Serf's users write the key for the next start, and reload for other reasons
-		a.log.Info("the keys in the settings count from the next start on")
-	default:
-		old := keyIDs(a.o.Config.Keyring)
-		if err := a.o.Config.Keyring.SetKeys(next.Config.Keyring.GetKeys()); err != nil {
-			return reloadResult{err: err}
-		}
-		a.logKeyChange(old, keyIDs(next.Config.Keyring))
+	if err := a.reloadKeys(before, next); err != nil {
+		return reloadResult{err: err}
 	}
 	if !a.o.plain { // after the keys, because this can take seconds, in which a member may change the keys
 		changed, err := a.tags.reconfigure(a.ctx, next.tags)
@@ -92,18 +76,63 @@ func (a *Agent) reload() (result reloadResult) {
 	a.console.level.Set(next.level)
 	next.warnOfMistakes(a.log.Warn, a.o.mapMode)
 	a.setHandlers(next)
+
+	result.waiting = a.warnOfRestart(next)
+	return result
+}
+
+// checkReloadable refuses the settings that this agent cannot take while it runs.
+func (a *Agent) checkReloadable(next *Options) error {
+	switchesKey := (next.key == "") != (a.o.key == "")
+	if next.plain != a.o.plain || next.keyFile != a.o.keyFile || switchesKey {
+		return errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")
+	}
+	if next.plaintext != a.o.plaintext || next.lockKeys != a.o.lockKeys { // after "reloaded" the operator would rely on them
+		return errors.New("a change of -plaintext or -lock-keys takes a restart")
+	}
+	if a.o.plain {
+		return nil
+	}
+	// Only this goroutine changes the configured tags.
+	if size := rebase(a.node.LocalMember().Tags, a.tags.configured, next.tags).size(); size > memberlist.MetaMaxSize {
+		return fmt.Errorf("-tag: with those that the subcommand tags has set, the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)
+	}
+	return nil
+}
+
+// reloadKeys puts the keys of next into the keyring, if they have changed since the last load.
+func (a *Agent) reloadKeys(before, next *Options) error {
+	// The same -key as before, or a file that the agent could not write, must not undo a rotation.
+	if next.keyVersion == before.keyVersion {
+		return nil
+	}
+	if next.serf.named { // Serf's users write the key for the next start, and reload for other reasons
+		a.log.Info("the keys in the settings count from the next start on")
+		return nil
+	}
+	old := keyIDs(a.o.Config.Keyring)
+	if err := a.o.Config.Keyring.SetKeys(next.Config.Keyring.GetKeys()); err != nil {
+		return err
+	}
+	a.logKeyChange(old, keyIDs(next.Config.Keyring))
+	return nil
+}
+
+// warnOfRestart logs and returns the changed flags that take a restart.
+func (a *Agent) warnOfRestart(next *Options) (waiting []string) {
 	token, _ := readSecret("token-file", a.o.tokenFile)
 	secretChanged := map[string]bool{ // a Setting hides a secret, and has only the path of a file
 		"serf-rpc-key": next.rpc.authKey != a.o.rpc.authKey,
 		"token-file":   a.o.tokenFile != "" && a.token != "" && string(token) != a.token,
 	}
 	for i, s := range next.Settings {
-		if (s.Value != a.o.Settings[i].Value || secretChanged[s.Name]) && !slices.Contains(reloaded, s.Name) {
+		hasChanged := s.Value != a.o.Settings[i].Value || secretChanged[s.Name]
+		if hasChanged && !slices.Contains(reloaded, s.Name) {
 			a.log.Warn("a changed setting takes a restart", "setting", s.Name)
-			result.waiting = append(result.waiting, s.Name)
+			waiting = append(waiting, s.Name)
 		}
 	}
-	return result
+	return waiting
 }
 
 func keyIDs(ring *memberlist.Keyring) (ids []memberlist.KeyID) {

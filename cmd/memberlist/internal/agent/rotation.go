@@ -128,9 +128,11 @@ func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
 		all.addOthers(listed)
 	}
 	policy := memberlist.SealPolicy(a.seal.Load())
-	all.Next, all.Seal = a.nextKeyStep(ready, &all), Seal{policy, ready.OldSealing, nextSealStep(policy, ready, all.Members)}
+	all.Next = a.nextKeyStep(ready, &all)
+	all.Seal = Seal{policy, ready.OldSealing, nextSealStep(policy, ready, all.Members)}
 	if !a.o.Config.GossipVerifyIncoming {
-		all.Next, all.Plaintext = []string{}, nextPlaintextStep(ready)
+		all.Next = []string{}
+		all.Plaintext = nextPlaintextStep(ready)
 	}
 	all.Identity = a.o.identity.nextStep(ready) + authoritiesInUse(ready)
 	return all, nil
@@ -144,7 +146,8 @@ func (all *Keys) count(r *memberlist.Readiness) {
 	}
 	slices.Sort(answered) // a member that has changed its primary key meanwhile is there twice
 	n := len(slices.Compact(answered))
-	all.Members, all.Lost = n+len(r.Silent), r.Lost
+	all.Members = n + len(r.Silent)
+	all.Lost = r.Lost
 	for _, k := range r.Keys {
 		all.Keys = append(all.Keys, KeyCount{k.ID.String(), n - len(k.Missing), len(k.Using), k.Missing})
 	}

@@ -37,7 +37,8 @@ func (a *Agent) seedSource() resolve.Source { return resolve.Independent(a.curre
 // currentSeeds returns the addresses of -join. It ends the search at the addresses that a reload has taken out, because
 // they may belong to another cluster.
 func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
-	o, s := a.current.Load(), &a.reloads.seeds
+	o := a.current.Load()
+	s := &a.reloads.seeds
 	addrs, err := o.seeds(ctx)
 	s.unreadable.Store(err != nil)
 	if problems := layer.Of(a.list).Problems; len(o.join) > 0 && len(addrs) == 0 && a.list.NumMembers() == 1 {

@@ -82,10 +82,13 @@ func (d dialect) isUnset(name, value string) bool {
 	own := d.ownFlag(name)
 	span, err := time.ParseDuration(value)
 	isJoin := d.named && (own == "start-join" || own == "join") // Serf fails to join the empty address
-	noText := value == "" && own != "config" && !isJoin && !slices.Contains(keyFlags, own)
+	emptyCounts := own == "config" || isJoin || slices.Contains(keyFlags, own)
+	isNumber := own == "protocol" || own == "retry-max" || strings.HasSuffix(own, "-size-limit")
+	noText := value == "" && !emptyCounts
 	noTime := err == nil && span == 0 && slices.Contains(serfTimes, own)
-	noNumber := value == "0" && (own == "protocol" || own == "retry-max" || strings.HasSuffix(own, "-size-limit"))
-	return d.merges && (noText || noTime || noNumber)
+	noNumber := value == "0" && isNumber
+	isZero := noText || noTime || noNumber
+	return d.merges && isZero
 }
 
 // translate returns args with our names in place of Serf's, and sets the tags. It leaves most mistakes to option.Parse.
@@ -96,7 +99,8 @@ func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, er
 	for i := 0; i < len(args); i++ {
 		name, value, hasValue := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
 		hasEnded = hasEnded || args[i] == "--"
-		isFlag, f := !hasEnded && strings.HasPrefix(args[i], "-"), fs.Lookup(name)
+		isFlag := !hasEnded && strings.HasPrefix(args[i], "-")
+		f := fs.Lookup(name)
 		if !isFlag {
 			if err := checkStray(i+1, args[i]); err != nil {
 				return nil, err
@@ -120,25 +124,45 @@ func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, er
 		if err := checkValue(name, d.ownFlag(name), value, hasValue); err != nil {
 			return nil, err
 		}
-		if name == "role" && value != "" {
-			d.role = "" // the last flag wins
-		}
-		switch own, text := d.ownFlag(name), d.ownValue(name, value); {
-		case d.isUnset(name, value):
-		case d.named && own == "config" && name != own && hasNoConfigFiles(value): // as Debian's package of Serf installs it
-			d.skipped = append(d.skipped, value)
-		case own == "tag":
-			text = cleanTag(text)
-			key, _, _ := strings.Cut(text, "=") // under Serf the last value of a tag wins
-			tags = append(slices.DeleteFunc(tags, func(tag string) bool { return d.named && strings.HasPrefix(tag, key+"=") }), text)
-		default:
-			words = append(words, "-"+own+"="+text)
+		if word := d.translateFlag(name, value, &tags); word != "" {
+			words = append(words, word)
 		}
 	}
 	for _, tag := range tags {
 		err = cmp.Or(err, option.Set(fs, "tag", tag))
 	}
 	return words, err
+}
+
+// translateFlag returns a flag and its value as one word with our name. The word is empty for a
+// flag that is left out, and for a tag, which is added to tags.
+func (d *dialect) translateFlag(name, value string, tags *[]string) (word string) {
+	if name == "role" && value != "" {
+		d.role = "" // the last flag wins
+	}
+	own := d.ownFlag(name)
+	text := d.ownValue(name, value)
+	isSerfsConfig := d.named && own == "config" && name != own
+	switch {
+	case d.isUnset(name, value):
+		return ""
+	case isSerfsConfig && hasNoConfigFiles(value): // as Debian's package of Serf installs it
+		d.skipped = append(d.skipped, value)
+		return ""
+	case own == "tag":
+		*tags = d.addTag(*tags, cleanTag(text))
+		return ""
+	}
+	return "-" + own + "=" + text
+}
+
+// addTag appends a key=value. Under Serf the last value of a tag wins.
+func (d *dialect) addTag(tags []string, tag string) []string {
+	if d.named {
+		key, _, _ := strings.Cut(tag, "=")
+		tags = slices.DeleteFunc(tags, func(old string) bool { return strings.HasPrefix(old, key+"=") })
+	}
+	return append(tags, tag)
 }
 
 // cleanTag is usertext.Value, but keeps the spaces at the end of a tag's value.

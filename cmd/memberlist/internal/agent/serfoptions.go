@@ -26,7 +26,8 @@ type serfOptions struct {
 }
 
 func (o *serfOptions) addFlags(fs *flag.FlagSet) {
-	c, usual := &o.conf, serf.DefaultConfig()
+	c := &o.conf
+	usual := serf.DefaultConfig()
 	fs.StringVar(&c.SnapshotPath, "snapshot", "", "keep members and clocks in this `file`, and find the cluster with it after a restart")
 	fs.BoolVar(&c.RejoinAfterLeave, "rejoin", false, "join the members of -snapshot even after a leave")
 	fs.StringVar(&o.tagsFile, "tags-file", "", "keep the tags in this `file`, so that changes survive a restart")
@@ -72,11 +73,18 @@ func (o *serfOptions) check() error {
 // apply puts the settings into c, which SerfConfig has made.
 func (o *serfOptions) apply(c *serf.Config) {
 	from := &o.conf
-	c.SnapshotPath, c.RejoinAfterLeave, c.NoReplay = from.SnapshotPath, from.RejoinAfterLeave, true
-	c.ReconnectInterval, c.ReconnectTimeout, c.TombstoneTimeout = from.ReconnectInterval, from.ReconnectTimeout, from.TombstoneTimeout
-	c.UserEventSizeLimit, c.QuerySizeLimit, c.QueryResponseSizeLimit = from.UserEventSizeLimit, from.QuerySizeLimit, from.QueryResponseSizeLimit
+	c.SnapshotPath = from.SnapshotPath
+	c.RejoinAfterLeave = from.RejoinAfterLeave
+	c.NoReplay = true
+	c.ReconnectInterval = from.ReconnectInterval
+	c.ReconnectTimeout = from.ReconnectTimeout
+	c.TombstoneTimeout = from.TombstoneTimeout
+	c.UserEventSizeLimit = from.UserEventSizeLimit
+	c.QuerySizeLimit = from.QuerySizeLimit
+	c.QueryResponseSizeLimit = from.QueryResponseSizeLimit
 	c.DisableCoordinates, c.ValidateNodeNames = from.DisableCoordinates, from.ValidateNodeNames
-	c.ProtocolVersion, c.EnableNameConflictResolution = uint8(o.protocol), !o.noNaming
+	c.ProtocolVersion = uint8(o.protocol)
+	c.EnableNameConflictResolution = !o.noNaming
 	if o.named { // handlers that were written for Serf count on that
 		c.CoalescePeriod, c.QuiescentPeriod = 3*time.Second, time.Second
 		c.UserCoalescePeriod, c.UserQuiescentPeriod = 3*time.Second, time.Second

@@ -15,7 +15,8 @@ var keyFlag = regexp.MustCompile(`(?i)(?:^|[\pZ\pC])["']?[\p{Pd}−]+(encrypt(?:
 // publish it. attached says that the value stands behind an equals sign.
 func checkValue(flag, own, value string, attached bool) error {
 	for _, m := range keyFlag.FindAllStringSubmatchIndex(value, -1) {
-		lost, isFirst := value[m[2]:m[3]], usertext.Trim(value[:m[0]]) == ""
+		lost := value[m[2]:m[3]]
+		isFirst := usertext.Trim(value[:m[0]]) == ""
 		configInTag := own == "tag" && strings.HasPrefix(lost, "config")
 		isText := own == "on" || own == "meta" || configInTag // may be a command line
 		if isFirst && !(attached && own == "meta") {

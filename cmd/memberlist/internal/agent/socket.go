@@ -64,7 +64,8 @@ func FindSocket(member string, getenv func(string) string) (string, error) {
 		for _, f := range files {
 			name, isSocket := strings.CutSuffix(f.Name(), ".sock")
 			name, _, _ = strings.Cut(name, "~")
-			if path := filepath.Join(dir, f.Name()); isSocket && (member == "" || name == socketName(member)) && !isStale(path) {
+			isWanted := member == "" || name == socketName(member)
+			if path := filepath.Join(dir, f.Name()); isSocket && isWanted && !isStale(path) {
 				found = append(found, path)
 			}
 		}

@@ -140,10 +140,12 @@ func (a *Agent) handleLine(line string, explain func()) {
 	case line == "", !a.o.plain && strings.TrimSpace(line) == "":
 		return
 	case a.o.plain:
-		o, err = order{verb: "message"}, a.say(line)
+		o = order{verb: "message"}
+		err = a.say(line)
 	case errors.Is(err, errUnknownWord):
 		explain()
-		o, err = order{verb: "message"}, a.say(line)
+		o = order{verb: "message"}
+		err = a.say(line)
 	case err != nil:
 		fmt.Fprintf(a.process.Err, "memberlist agent: %v. Type one of:\n%s\n", err, StdinUsage)
 		return

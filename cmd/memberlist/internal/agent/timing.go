@@ -30,10 +30,19 @@ func (o *timingOptions) config() *memberlist.Config {
 		"lan": memberlist.DefaultLANConfig, "wan": memberlist.DefaultWANConfig, "local": memberlist.DefaultLocalConfig,
 	}[o.profile]()
 	interval := cmp.Or(o.probeInterval, c.ProbeInterval)
-	c.ProbeInterval, c.ProbeTimeout = interval, interval*(100*c.ProbeTimeout/c.ProbeInterval)/100
-	c.SuspicionMult, c.PauseTolerance = cmp.Or(o.suspicionMult, c.SuspicionMult), o.pauseTolerance
+	c.ProbeTimeout = scaledTimeout(c, interval)
+	c.ProbeInterval = interval
+	c.SuspicionMult = cmp.Or(o.suspicionMult, c.SuspicionMult)
+	c.PauseTolerance = o.pauseTolerance
 	c.Wires, c.RestartTolerance = o.wires, o.restartTolerance
 	return c
+}
+
+// scaledTimeout returns the ProbeTimeout that has the same share of interval as in the profile.
+func scaledTimeout(profile *memberlist.Config, interval time.Duration) time.Duration {
+	const whole = 100 // percent
+	percent := whole * profile.ProbeTimeout / profile.ProbeInterval
+	return interval * percent / whole
 }
 
 // TimingFlags adds the agent's timing flags to those of another verb. After parsing, config returns what an agent would run with.
