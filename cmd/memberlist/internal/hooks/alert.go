@@ -59,7 +59,8 @@ func (e Event) summary() string {
 	case memberVerbs[e.Kind] != "":
 		what = fmt.Sprintf("member %s (%s) %s", human.Name(e.Name), e.Addr, memberVerbs[e.Kind])
 	case e.isMessage():
-		what, detail = strings.Replace(e.Kind, "user", "event", 1)+" "+human.Name(e.Topic), cmp.Or(e.Payload, e.PayloadBase64)
+		what = strings.Replace(e.Kind, "user", "event", 1) + " " + human.Name(e.Topic)
+		detail = cmp.Or(e.Payload, e.PayloadBase64)
 	case e.Name != "":
 		what += " to " + human.Name(e.Name)
 	}

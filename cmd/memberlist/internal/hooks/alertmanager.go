@@ -70,7 +70,9 @@ func newAlertSet() *alertSet {
 func (s *alertSet) update(e *Event, filter Filter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key, now, begins := e.alertKey(), time.Now(), e.beginsAlert() && filter.Matches(e.Kind, "")
+	key := e.alertKey()
+	now := time.Now()
+	begins := e.beginsAlert() && filter.Matches(e.Kind, "")
 	changed := s.end(key, now) // also before a new beginning, whose labels may differ
 	if alertOf[e.Kind] == "member-failed" {
 		changed = s.end(Event{Kind: "link-slow", Observer: e.Observer, cluster: e.cluster}.alertKey()+e.Name, now) || changed // no link-ok comes for a member that is gone
@@ -130,7 +132,8 @@ func (s *alertSet) take(now time.Time) (alerts []alert, events int, arrived func
 	s.ended = slices.DeleteFunc(s.ended, func(a *alert) bool { return now.Sub(a.EndsAt) > alertLease })
 	sent := map[*alert]bool{}
 	for _, a := range s.ended {
-		alerts, sent[a] = append(alerts, *a), true
+		alerts = append(alerts, *a)
+		sent[a] = true
 	}
 	events, s.events = s.events, 0
 	return alerts, events, func() {

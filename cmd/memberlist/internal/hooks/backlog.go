@@ -16,7 +16,8 @@ func (r *Runner) Backlog() (events int, stalled time.Duration) {
 	for _, q := range slices.DeleteFunc(queues, func(q *queue) bool { return q == nil }) {
 		q.mu.Lock()
 		if n := len(q.urgent) + len(q.usual); n > 0 {
-			events, stalled = events+n, max(stalled, time.Since(q.movedAt))
+			events += n
+			stalled = max(stalled, time.Since(q.movedAt))
 		}
 		q.mu.Unlock()
 	}

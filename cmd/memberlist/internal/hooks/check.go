@@ -62,7 +62,8 @@ func plainWords(line string) (words []string) {
 	}
 	line = strings.TrimPrefix(line, "exec ")
 	for m := plainWord.FindStringSubmatch(line); m != nil; m = plainWord.FindStringSubmatch(line) {
-		words, line = append(words, m[1]+m[2]+m[3]), line[len(m[0]):]
+		words = append(words, m[1]+m[2]+m[3])
+		line = line[len(m[0]):]
 		if !strings.HasSuffix(m[0], " ") {
 			break
 		}
@@ -94,6 +95,11 @@ func checkProgram(name string, byShell bool) error {
 	if runtime.GOOS == "windows" || head == nil {
 		return nil
 	}
+	return checkFirstLine(name, head, byShell)
+}
+
+// checkFirstLine checks the #! and the interpreter of a program that begins with head.
+func checkFirstLine(name string, head []byte, byShell bool) error {
 	first, _, _ := strings.Cut(string(head), "\n")
 	line, hasInterpreter := strings.CutPrefix(first, "#!")
 	words := strings.Fields(line)
@@ -111,6 +117,11 @@ func checkProgram(name string, byShell bool) error {
 			return err
 		}
 	}
+	return checkInterpreter(name, words, viaEnv)
+}
+
+// checkInterpreter checks that this host can run the words behind #!.
+func checkInterpreter(name string, words []string, viaEnv bool) error {
 	interpreters := words[:1]
 	if viaEnv && len(words) > 2 && runtime.GOOS == "linux" {
 		return fmt.Errorf("%s gives env several words, which Linux passes as one; write #!/usr/bin/env -S", name)

@@ -42,7 +42,9 @@ func FromSerf(e serf.Event) (all []Event) {
 	switch e := e.(type) {
 	case serf.MemberEvent:
 		for _, m := range e.Members {
-			out.Name, out.Addr, out.Tags = m.Name, m.Address(), m.Tags
+			out.Name = m.Name
+			out.Addr = m.Address()
+			out.Tags = m.Tags
 			out.follows = len(all) > 0
 			all = append(all, out)
 		}
@@ -51,9 +53,15 @@ func FromSerf(e serf.Event) (all []Event) {
 		}
 		return all
 	case serf.UserEvent:
-		out.Topic, out.ltime, out.payload = e.Name, e.LTime, e.Payload
+		out.Topic = e.Name
+		out.ltime = e.LTime
+		out.payload = e.Payload
 	case *serf.Query:
-		out.Topic, out.ltime, out.payload, out.Name, out.query = e.Name, e.LTime, e.Payload, e.SourceNode(), e
+		out.Topic = e.Name
+		out.ltime = e.LTime
+		out.payload = e.Payload
+		out.Name = e.SourceNode()
+		out.query = e
 	}
 	out.Payload, out.PayloadBase64 = httpapi.TextOrBase64(out.payload)
 	return []Event{out}
@@ -63,7 +71,8 @@ func FromSerf(e serf.Event) (all []Event) {
 func FromStatus(e status.Event) (out Event, ok bool) {
 	kind, ok := map[string]string{"joined": "member-join", "left": "member-leave", "failed": "member-failed", "updated": "member-update"}[e.Event]
 	if !ok {
-		kind, ok = e.Event, slices.Contains(kinds[serfKinds:], e.Event)
+		kind = e.Event
+		ok = slices.Contains(kinds[serfKinds:], e.Event)
 	}
 	return Event{Event: e, Kind: kind}, ok
 }

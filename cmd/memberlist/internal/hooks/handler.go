@@ -75,9 +75,11 @@ func Parse(text string) (h Handler, err error) {
 	case len(words) == 0 && !h.ofSerf:
 		err = errors.New("a program, sh:COMMAND or a URL is missing")
 	case h.ofSerf:
-		h.command, h.line = serfShell(line), line
+		h.command = serfShell(line)
+		h.line = line
 	case forShell:
-		h.command, h.line = shell(line), line
+		h.command = shell(line)
+		h.line = line
 	case strings.Contains(words[0], "://") || formatPrefix.MatchString(target):
 		h.webhook, err = parseWebhook(target)
 		if err != nil {

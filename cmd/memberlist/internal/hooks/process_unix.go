@@ -48,7 +48,10 @@ func release(pipe *os.File, copied <-chan struct{}, out io.Writer) {
 	// A writer without a reader dies of SIGPIPE. The reader is a process, so that a service outlives the agent too.
 	// The reader and the goroutine end with the last writer.
 	cat := exec.Command("cat")
-	cat.Stdin, cat.Env, cat.Dir, cat.SysProcAttr = pipe, []string{}, "/", ownGroup()
+	cat.Stdin = pipe
+	cat.Env = []string{}
+	cat.Dir = "/"
+	cat.SysProcAttr = ownGroup()
 	err := children.start(cat)
 	go func() {
 		if err != nil {

@@ -129,7 +129,8 @@ func (r *Runner) start(h Handler, number int64) *worker {
 		r.loops.Go(func() { r.alertLoop(w) })
 		return w
 	}
-	w.events, w.queries = newQueue(maxQueue), newQueue(maxQueue)
+	w.events = newQueue(maxQueue)
+	w.queries = newQueue(maxQueue)
 	w.events.alertsFirst = w.webhook != nil
 	r.loops.Go(func() { r.callLoop(w, w.events) })
 	for range queryProcesses {

@@ -29,11 +29,14 @@ func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error)
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()
 	} else { // as under Serf, the script outlives the agent, which it may be restarting
-		ctx, abandon = context.Background(), r.ctx.Done()
+		ctx = context.Background()
+		abandon = r.ctx.Done()
 	}
 	var terminated time.Time
 	cmd := exec.CommandContext(ctx, h.command[0], h.command[1:]...)
-	cmd.Env, cmd.SysProcAttr, cmd.WaitDelay = append(e.environment(), s.Env...), ownGroup(), r.grace
+	cmd.Env = append(e.environment(), s.Env...)
+	cmd.SysProcAttr = ownGroup()
+	cmd.WaitDelay = r.grace
 	adaptToCmd(cmd, h)
 	cmd.Cancel = func() error {
 		terminated = time.Now()
@@ -81,12 +84,15 @@ func startWithPipes(cmd *exec.Cmd, input []byte) (collect func() []byte, err err
 		return nil, err
 	}
 	defer stdout.Close()
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stdout
+	cmd.Stdin = stdin
+	cmd.Stdout = stdout
+	cmd.Stderr = stdout
 	if err := children.start(cmd); err != nil {
 		output.Close()
 		return nil, err
 	}
-	out, copied := new(tail), make(chan struct{})
+	out := new(tail)
+	copied := make(chan struct{})
 	go func() { // ends with the last writer, or by release
 		io.Copy(out, output)
 		close(copied)

@@ -44,7 +44,8 @@ func fieldsOf(e *Event) map[string]string {
 // fill returns the body that a template makes of e. Each value is escaped for a place between the quotes of a JSON
 // string, and is not searched for actions, so that text from the network cannot add to the body.
 func fill(template string, e *Event) (body []byte, err error) {
-	branch, fields := "$2", fieldsOf(e)
+	branch := "$2"
+	fields := fieldsOf(e)
 	if e.endsAlert() {
 		branch = "$1"
 	}
@@ -52,7 +53,8 @@ func fill(template string, e *Event) (body []byte, err error) {
 		inner, closed := strings.CutSuffix(found[len("{{"):], "}}")
 		value, known := fields[strings.TrimSpace(inner)]
 		if tag, isTag := strings.CutPrefix(strings.TrimSpace(inner), ".Tags."); isTag {
-			value, known = e.Tags[tag], !strings.Contains(tag, " ")
+			value = e.Tags[tag]
+			known = !strings.Contains(tag, " ")
 		}
 		if err == nil && !(known && closed) {
 			err = fmt.Errorf("%.40q is unknown; use {{if .Resolved}}A{{else}}B{{end}}, {{.Tags.KEY}} or one of %s", found, strings.Join(slices.Sorted(maps.Keys(fields)), " "))

@@ -42,7 +42,8 @@ const alertsPath = "/api/v2/alerts"
 // parseWebhook reads URL, FORMAT:URL or template:FILE URL.
 func parseWebhook(target string) (w *webhook, err error) {
 	prefix := formatPrefix.FindString(target)
-	w, target = &webhook{format: strings.TrimSuffix(prefix, ":")}, strings.TrimSpace(target[len(prefix):])
+	w = &webhook{format: strings.TrimSuffix(prefix, ":")}
+	target = strings.TrimSpace(target[len(prefix):])
 	var file string
 	if w.format == "template" {
 		file, target = cutTemplate(target)
@@ -62,7 +63,8 @@ func parseWebhook(target string) (w *webhook, err error) {
 	case "slack":
 		w.body, w.pace = slackBody, slackPace
 	case "discord":
-		w.body, w.userAgent = discordBody, discordUserAgent()
+		w.body = discordBody
+		w.userAgent = discordUserAgent()
 		if !w.url.Query().Has("wait") { // without it, Discord does not report a lost message
 			w.url.RawQuery = strings.TrimPrefix(w.url.RawQuery+"&wait=true", "&")
 		}
@@ -77,12 +79,15 @@ func parseWebhook(target string) (w *webhook, err error) {
 
 // formatOf knows the addresses of the services that cannot read the agent's own JSON.
 func formatOf(u *url.URL) string {
-	switch host, path := strings.ToLower(u.Hostname()), strings.TrimSuffix(u.Path, "/"); {
+	host := strings.ToLower(u.Hostname())
+	path := strings.TrimSuffix(u.Path, "/")
+	isDiscord := host == "discord.com" || host == "discordapp.com"
+	switch {
 	case strings.HasSuffix(path, alertsPath):
 		return "alertmanager"
 	case host == "hooks.slack.com" && strings.HasPrefix(path, "/services/"):
 		return "slack"
-	case (host == "discord.com" || host == "discordapp.com") && strings.Contains(path, "/webhooks/") && !strings.HasSuffix(path, "/slack"):
+	case isDiscord && strings.Contains(path, "/webhooks/") && !strings.HasSuffix(path, "/slack"):
 		return "discord"
 	}
 	return "json"
@@ -113,7 +118,9 @@ func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) erro
 		mac.Write(c.body)
 		header.Set("X-Memberlist-Signature", fmt.Sprintf("sha256=%x", mac.Sum(nil)))
 	}
-	deadline, left, warned := time.Now().Add(maxPatience), pauses[:], false
+	deadline := time.Now().Add(maxPatience)
+	left := pauses[:]
+	warned := false
 	for {
 		again, pause, err := r.postOnce(to.url, header, c)
 		if pause == 0 && len(left) == 0 && errors.Is(err, statusError(http.StatusTooManyRequests)) {
