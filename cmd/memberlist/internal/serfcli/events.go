@@ -67,7 +67,8 @@ var queryVerb = verb{
 		fs.Var(&tagWords, "tag", "ask only members whose tag matches: `key=regexp`; may be repeated")
 		timeout := fs.Duration("timeout", 0, "`time` to wait for answers (default: the agent chooses it by the size of the cluster)")
 		relays := fs.Int("relay-factor", 0, "the `number` of other members that pass on a copy of each answer")
-		noAck, format := fs.Bool("no-ack", false, "members do not confirm that the query has arrived"), formatFlag(fs)
+		noAck := fs.Bool("no-ack", false, "members do not confirm that the query has arrived")
+		format := formatFlag(fs)
 		return func(s *session, args []string) error {
 			tags, err := parseTags(tagWords)
 			if err != nil {
@@ -106,7 +107,8 @@ func (s *session) printAnswers(name string, asJSON, withAcks bool) error {
 			acks = append(acks, r.From)
 			s.say("Ack from '%s'", human.Text(r.From))
 		case "response": // scripts need the answer as it is, with all its lines
-			answers[r.From], count = string(r.Payload), count+1
+			answers[r.From] = string(r.Payload)
+			count++
 			s.say("Response from '%s': %s", human.Text(r.From), s.harmless(strings.TrimSuffix(string(r.Payload), "\n")))
 		}
 	}) {

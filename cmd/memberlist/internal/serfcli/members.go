@@ -53,7 +53,8 @@ var membersVerb = verb{
 		name := fs.String("name", "", "only members whose name matches this `regexp` as a whole")
 		status := fs.String("status", "", "the same for the status (alive, leaving, left, failed): `regexp`")
 		role := fs.String("role", "", "the old form of -tag role=`regexp`")
-		detailed, format := fs.Bool("detailed", false, "add the versions of the protocol to the text"), formatFlag(fs)
+		detailed := fs.Bool("detailed", false, "add the versions of the protocol to the text")
+		format := formatFlag(fs)
 		return func(s *session, _ []string) error {
 			if *role != "" {
 				s.say("Deprecation warning: 'Role' has been replaced with 'Tags'")
