@@ -154,7 +154,8 @@ func (c *client) subscribe() {
 		c.clients = map[*client]int{}
 	}
 	if c.events == nil {
-		c.events, c.clients[c] = make(chan serf.Event, maxBacklog), 0
+		c.events = make(chan serf.Event, maxBacklog)
+		c.clients[c] = 0
 	}
 }
 
@@ -183,13 +184,15 @@ func (c *client) serve(ctx context.Context) (err error) {
 	c.ctx, cancel = context.WithCancel(ctx)
 	defer cancel()
 	c.conn.SetReadDeadline(time.Now().Add(patience))
-	requests, readErr := make(chan request), make(chan error, 1)
+	requests := make(chan request)
+	readErr := make(chan error, 1)
 	c.loops.Go(func() { readErr <- c.readLoop(requests) })
 	var lastCommand string
 	for err == nil && ctx.Err() == nil {
 		select {
 		case r := <-requests:
-			lastCommand, err = r.command, c.handle(r)
+			lastCommand = r.command
+			err = c.handle(r)
 		case e := <-c.events:
 			err = c.sendEvent(e)
 		case r := <-c.records:

@@ -90,13 +90,15 @@ func (c *client) stream(r request) (any, error) {
 }
 
 func (c *client) sendEvent(e serf.Event) (err error) {
-	kind, topic := e.EventType().String(), ""
+	kind := e.EventType().String()
+	topic := ""
 	var body fields
 	switch e := e.(type) {
 	case serf.MemberEvent:
 		body = fields{"Event": kind, "Members": memberFields(e.Members)}
 	case serf.UserEvent:
-		topic, body = e.Name, fields{"Event": kind, "LTime": e.LTime, "Name": e.Name, "Payload": e.Payload, "Coalesce": e.Coalesce}
+		topic = e.Name
+		body = fields{"Event": kind, "LTime": e.LTime, "Name": e.Name, "Payload": e.Payload, "Coalesce": e.Coalesce}
 	case *serf.Query:
 		if !c.wants(kind, e.Name) {
 			return nil
@@ -104,7 +106,8 @@ func (c *client) sendEvent(e serf.Event) (err error) {
 		c.lastID++
 		c.queries[c.lastID] = e
 		delete(c.queries, c.lastID-maxBacklog)
-		topic, body = e.Name, fields{"Event": kind, "LTime": e.LTime, "Name": e.Name, "Payload": e.Payload, "ID": c.lastID}
+		topic = e.Name
+		body = fields{"Event": kind, "LTime": e.LTime, "Name": e.Name, "Payload": e.Payload, "ID": c.lastID}
 	}
 	for _, s := range c.streams {
 		if err == nil && s.filter.Matches(kind, topic) {
