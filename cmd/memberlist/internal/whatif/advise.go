@@ -23,6 +23,19 @@ type Prediction struct {
 // promptMult is the highest SuspicionMult whose confirmations arrive at once. Above it, a PauseTolerance often has to wait for them.
 const promptMult = 4
 
+const (
+	// spreadTrips is the number of round trips that a Prediction allows for the updates to spread.
+	spreadTrips = 4
+
+	// Advise halves neither a ProbeInterval below shortProbeInterval, nor a ProbeTimeout below
+	// shortTimeoutTrips round trips.
+	shortProbeInterval = 200 * time.Millisecond
+	shortTimeoutTrips  = 4
+)
+
+// shortestProbe is the earliest time at which a probe gives up.
+func shortestProbe(timeout time.Duration) time.Duration { return timeout * 3 / 5 }
+
 // Predict adds the time until a probe has failed to that of the suspicion.
 func (c Cluster) Predict() Prediction {
 	p := swim.LAN()
@@ -31,24 +44,29 @@ func (c Cluster) Predict() Prediction {
 	if p.SuspicionMult > promptMult {
 		p.PauseTolerance = 0
 	}
-	// Some member pings the silent one within an interval, and gives up within another, but not before three fifths of ProbeTimeout. Loss
-	// slows probing down (Lifeguard): in the simulator by about an interval at 10 %.
+	// Some member pings the silent one within an interval, and gives up within another.
+	// Loss slows probing down (Lifeguard): in the simulator by about an interval at 10 %.
 	probing := time.Duration((2 + c.Loss/MaxLoss) * float64(p.ProbeInterval))
-	return Prediction{Earliest: pause + p.ProbeTimeout*3/5, Latest: p.ConfirmedSuspicion(c.Members) + probing + 4*c.RTT, Pause: pause}
+	return Prediction{
+		Earliest: pause + shortestProbe(p.ProbeTimeout),
+		Latest:   p.ConfirmedSuspicion(c.Members) + probing + spreadTrips*c.RTT,
+		Pause:    pause,
+	}
 }
 
 // Advise changes the settings until a silent member is reported in time. It prefers a PauseTolerance, because a low SuspicionMult
 // drops the confirmations too, and a short ProbeInterval costs traffic. If ok is false, it returns the fastest that it has tried.
 func (c Cluster) Advise(detect time.Duration) (advised Cluster, ok bool) {
 	for c.Predict().Latest > detect {
-		p, tolerant := c.Predict(), c
+		p := c.Predict()
+		tolerant := c
 		tolerant.Config.PauseTolerance = max(c.Config.ProbeInterval, (detect - p.Latest + p.Pause).Truncate(100*time.Millisecond))
 		switch {
 		case c.Config.SuspicionMult > promptMult:
 			c.Config.SuspicionMult--
 		case tolerant.Predict().Latest <= detect:
 			return tolerant, true
-		case c.Config.ProbeInterval < 200*time.Millisecond || c.Config.ProbeTimeout < 4*c.RTT:
+		case c.Config.ProbeInterval < shortProbeInterval || c.Config.ProbeTimeout < shortTimeoutTrips*c.RTT:
 			return tolerant, false
 		default:
 			c.Config.ProbeInterval /= 2

@@ -35,9 +35,15 @@ type Cluster struct {
 // setParams copies into p the settings that the agent's profiles and timing flags can change.
 func (c Cluster) setParams(p *swim.Params) {
 	from := c.Config
-	p.ProbeInterval, p.ProbeTimeout, p.IndirectChecks = from.ProbeInterval, from.ProbeTimeout, from.IndirectChecks
-	p.SuspicionMult, p.PauseTolerance, p.RestartTolerance = from.SuspicionMult, from.PauseTolerance, from.RestartTolerance
-	p.GossipInterval, p.GossipNodes, p.GossipToDead = from.GossipInterval, from.GossipNodes, from.GossipToTheDeadTime
+	p.ProbeInterval = from.ProbeInterval
+	p.ProbeTimeout = from.ProbeTimeout
+	p.IndirectChecks = from.IndirectChecks
+	p.SuspicionMult = from.SuspicionMult
+	p.PauseTolerance = from.PauseTolerance
+	p.RestartTolerance = from.RestartTolerance
+	p.GossipInterval = from.GossipInterval
+	p.GossipNodes = from.GossipNodes
+	p.GossipToDead = from.GossipToTheDeadTime
 	p.RetransmitMult, p.PushPullInterval = from.RetransmitMult, from.PushPullInterval
 	p.Wires = min(max(0, cmp.Or(from.Wires, p.Wires)), swim.MaxWires)
 }
@@ -81,10 +87,15 @@ type failure struct {
 // resolution is how exact the times of a Detection are.
 const resolution = 10 * time.Millisecond
 
+// warmUpProbes is the number of probe intervals before the faults, in which the members open
+// their connections for crash detection and measure round trips.
+const warmUpProbes = 5
+
 // Simulate gives the same Result for the same Cluster and Run.
 func (c Cluster) Simulate(r Run) (Result, error) {
-	s, rng := c.start(r.Seed), simnet.NewRand(r.Seed, 0)
-	s.Run(5*c.Config.ProbeInterval + time.Duration(rng.Int64N(int64(c.Config.ProbeInterval)))) // the members open wires and measure round trips
+	s := c.start(r.Seed)
+	rng := simnet.NewRand(r.Seed, 0)
+	s.Run(warmUpProbes*c.Config.ProbeInterval + time.Duration(rng.Int64N(int64(c.Config.ProbeInterval))))
 
 	var failures []failure
 	var paused, healthy []*sim.Node
@@ -97,7 +108,9 @@ func (c Cluster) Simulate(r Run) (Result, error) {
 			s.Schedule(f)
 			failures = append(failures, failure{name: s.Nodes[i].Name})
 		case place < r.Kill+r.Silence+r.Pause:
-			f.Verb, f.Word, f.Lasts = "pause", "stopped", r.PauseFor
+			f.Verb = "pause"
+			f.Word = "stopped"
+			f.Lasts = r.PauseFor
 			s.Schedule(f)
 			paused = append(paused, s.Nodes[i])
 		default:
@@ -117,16 +130,20 @@ func (c Cluster) Simulate(r Run) (Result, error) {
 	if err := follow(s, r.Lasts, failures, healthy); err != nil {
 		return Result{}, err
 	}
-	after, memberSeconds := load(s), float64(c.Members-len(failures))*r.Lasts.Seconds()
+	after := load(s)
+	memberSeconds := float64(c.Members-len(failures)) * r.Lasts.Seconds()
 	return Result{
 		Killed: detection(failures[:r.Kill]), Silenced: detection(failures[r.Kill:]), PausedFailed: failed(paused), HealthyFailed: failed(healthy),
 		Packets: float64(after.Packets-before.Packets) / memberSeconds, Bytes: float64(after.Bytes-before.Bytes) / memberSeconds, Seed: r.Seed,
 	}, nil
 }
 
-// start returns members that know each other. Their round trips lie within a fifth of RTT.
+// oneWay returns the delay of one direction, so that round trips lie within a fifth of RTT.
+func (c Cluster) oneWay() simnet.Delay { return simnet.Delay{Min: c.RTT * 2 / 5, Spread: c.RTT / 5} }
+
+// start returns members that know each other.
 func (c Cluster) start(seed uint64) *sim.Cluster {
-	link := simnet.Link{Loss: c.Loss, Latency: simnet.Delay{Min: c.RTT * 2 / 5, Spread: c.RTT / 5}}
+	link := simnet.Link{Loss: c.Loss, Latency: c.oneWay()}
 	return sim.New(sim.Options{Nodes: c.Members, Seed: seed, Link: link, Warm: true, Params: c.setParams})
 }
 
@@ -135,7 +152,8 @@ func follow(s *sim.Cluster, lasts time.Duration, failures []failure, healthy []*
 	for i := range failures {
 		failures[i].unaware = healthy
 	}
-	began, heap := time.Now(), []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	began := time.Now()
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	for passed := resolution; passed <= lasts; passed += resolution {
 		s.Run(resolution)
 		metrics.Read(heap)
