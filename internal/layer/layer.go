@@ -78,7 +78,10 @@ func (n *Node) FollowRecords(ctx context.Context) *wait.Latest[*swim.Node] {
 // LostMembers returns the failed members that the node still looks for, the oldest loss first, and
 // the ids of the node's cluster.
 func (n *Node) LostMembers() (nodes []*swim.Node, ids swim.ClusterIDs) {
-	n.driver.Read(func(c *core.Core) { nodes, ids = c.LostMembers(), c.ClusterIDs() })
+	n.driver.Read(func(c *core.Core) {
+		nodes = c.LostMembers()
+		ids = c.ClusterIDs()
+	})
 	return nodes, ids
 }
 
