@@ -43,7 +43,8 @@ func main() {
 }
 
 func parse(args []string) (conf *memberlist.Config, join, httpAddr string) {
-	conf, fs := memberlist.DefaultLANConfig(), flag.NewFlagSet("cache", flag.ExitOnError)
+	conf = memberlist.DefaultLANConfig()
+	fs := flag.NewFlagSet("cache", flag.ExitOnError)
 	fs.StringVar(&conf.Name, "name", conf.Name, "unique name of this replica")
 	fs.StringVar(&conf.Label, "label", "shop", "name of the cluster")
 	fs.StringVar(&conf.BindAddr, "ip", "127.0.0.1", "IP address at which the other replicas reach this one")
@@ -73,12 +74,14 @@ func start(ctx context.Context, conf *memberlist.Config, join string, listener n
 	if err != nil {
 		return nil, err
 	}
-	conf.Meta, conf.Slog = []byte(listener.Addr().String()), slog.Default()
+	conf.Meta = []byte(listener.Addr().String())
+	conf.Slog = slog.Default()
 	list, err := memberlist.Create(conf)
 	if err != nil {
 		return nil, err
 	}
-	c, mux := shard(ctx, list, peers), http.NewServeMux()
+	c := shard(ctx, list, peers)
+	mux := http.NewServeMux()
 	r := &replica{list: list, server: &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 8 << 10}}
 	go seeds.Follow(ctx, list, source)
 

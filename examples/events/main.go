@@ -88,7 +88,9 @@ func askVersions(ctx context.Context, s *serf.Serf) (map[string]string, error) {
 
 func run(ctx context.Context) error {
 	servers := map[string]string{"web-1": "web", "web-2": "web", "db-1": "db"}
-	joined, deployed := make(chan string, 16), make(chan string, 16) // with room, so that no handler waits
+	// The channels have room, so that no handler waits.
+	joined := make(chan string, 16)
+	deployed := make(chan string, 16)
 
 	conf := config("operator", "admin")
 	conf.OnMemberEvent = func(e serf.MemberEvent) {

@@ -39,7 +39,9 @@ func run(ctx context.Context) error {
 		defer n.Shutdown()
 		nodes = append(nodes, n)
 	}
-	a, b, c := nodes[0], nodes[1], nodes[2]
+	a := nodes[0]
+	b := nodes[1]
+	c := nodes[2]
 	seed := a.LocalNode().Address()
 
 	// No change is lost between the list and the first event.

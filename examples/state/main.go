@@ -65,7 +65,8 @@ func run(ctx context.Context) error {
 			return err
 		}
 		defer list.Shutdown()
-		counters, seeds = append(counters, c), append(seeds, list.LocalNode().Address())
+		counters = append(counters, c)
+		seeds = append(seeds, list.LocalNode().Address())
 	}
 
 	const each = 100
