@@ -298,6 +298,24 @@ func TestFirstLookBlamesNoHostForASlowNetwork(t *testing.T) {
 	}
 }
 
+// The first samples show a mild rise. The older ones show that it is usual.
+func TestOlderProbesCorrectARangeBeforeTheAlert(t *testing.T) {
+	c := newLogs(3, 1, 1)
+	trip := 3 * quickTrip
+	c.trip = func(int, int) time.Duration { return trip }
+	c.run(time.Hour)
+	trip = quickTrip
+	c.run(30 * time.Minute)
+	trip = 3 * quickTrip
+	c.run(time.Minute)
+	c.pause = time.Second
+	c.open()
+	c.run(3 * time.Minute)
+	if len(c.alerts) > 0 {
+		t.Error(c.alerts[0].Text)
+	}
+}
+
 func TestHostTakesThePlaceOfItsLinksIfItsLogComesLate(t *testing.T) {
 	c := newLogs(6, 6, 1)
 	c.run(10 * time.Minute)
@@ -314,6 +332,7 @@ func TestHostTakesThePlaceOfItsLinksIfItsLogComesLate(t *testing.T) {
 }
 
 func TestNewLatencyBecomesUsualAfterSixHours(t *testing.T) {
+	testkit.Slow(t)
 	c := newLogs(3, 1, 1)
 	c.pause = time.Minute
 	c.open()
