@@ -44,9 +44,12 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 		return e.turnMessage(&tableState{cluster: turn.Cluster, user: user}, &turn.Sync)
 	}
 	remote, err := e.askState(e.life.Context(), d.To, hello, func(c *stream.Conn, answer *Remote) error { return e.converse(c, &x, answer) })
-	if remote != nil && errors.Is(err, io.EOF) {
+	endedAfterAnswer := remote != nil && errors.Is(err, io.EOF)
+	if endedAfterAnswer && e.streams.AreCustom() {
 		// The streams of some custom transports end after the first answer. Whole tables need no more.
-		x.Ended, err = swim.TooDifferent, nil
+		// On a NetTransport the other node has given up, and a whole table would add to its load.
+		x.Ended = swim.TooDifferent
+		err = nil
 	}
 	if err != nil {
 		if errors.Is(err, wire.ErrSync) {

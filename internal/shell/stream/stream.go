@@ -64,5 +64,8 @@ func New(settings Settings, t Transport, c *envelope.Codec, d *driver.Driver, b 
 	return s
 }
 
+// AreCustom reports whether the streams are those of another transport than NetTransport.
+func (s *Streams) AreCustom() bool { return !s.transport.Sockets }
+
 // Timeout returns how long each direction of an exchange may take.
 func (s *Streams) Timeout() time.Duration { return s.settings.Timeout() }

@@ -345,3 +345,52 @@ func TestMemberThatDoesNotCompareGetsTheStateOfADigester(t *testing.T) {
 		}
 	})
 }
+
+// oneAnswerTransport dials streams that end when the dialer writes again after an answer.
+type oneAnswerTransport struct{ memberlist.NodeAwareTransport }
+
+func (t oneAnswerTransport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	conn, err := t.NodeAwareTransport.DialAddressTimeout(a, timeout)
+	return &oneAnswerConn{Conn: conn}, err
+}
+
+type oneAnswerConn struct {
+	net.Conn
+	answered, ended bool
+}
+
+func (c *oneAnswerConn) Read(b []byte) (int, error) {
+	if c.ended {
+		return 0, io.EOF
+	}
+	c.answered = true
+	return c.Conn.Read(b)
+}
+
+func (c *oneAnswerConn) Write(b []byte) (int, error) {
+	if c.answered {
+		c.ended = true
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+func TestOnlyACustomTransportSendsWholeTablesAfterAnEarlyEnd(t *testing.T) {
+	for _, isNetTransport := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := nodetest.NewCrowded(t, func(_ int, c *memberlist.Config) {
+				c.Transport = oneAnswerTransport{c.Transport.(memberlist.NodeAwareTransport)}
+			})
+			*nodetest.FieldOf[bool](nodetest.PartOf[stream.Streams](w.A), "transport", "Sockets") = isNetTransport
+			nodetest.Feed(w.B, nodetest.Alive(nodetest.CrowdMember(200, 1)))
+
+			_, err := exchangerOf(w.A).DialComparison(swim.Dial{To: nodetest.EndpointOf(w.B), Compare: true, User: true})
+			synctest.Wait()
+			hasFailed := err != nil
+			isRepaired := w.A.ViewHash() == w.B.ViewHash()
+			if hasFailed != isNetTransport || isRepaired == isNetTransport {
+				t.Errorf("NetTransport %v: error %v, repaired %v", isNetTransport, err, isRepaired)
+			}
+		})
+	}
+}
