@@ -109,6 +109,7 @@ type StateDigester interface {
 
 	// StateDigest returns a hash of what LocalState would return, of any length. Equal digests must mean
 	// that the nodes have nothing to tell each other, so a counter that each node raises by itself is no digest.
+	// Sort a map before you hash it.
 	// If the result is empty, the state is sent. Both sides of a push/pull call StateDigest, so it should be cheap.
 	StateDigest() []byte
 }

@@ -81,9 +81,9 @@ type Packet struct {
 //   - A deadline or Close ends a Read or Write that waits. After Close, the other end reads what
 //     was written before, and then io.EOF.
 //
-// The function TestTransport of package memberlisttest checks all of this.
+// The function TestTransport of package memberlisttest checks a transport against this list.
 //
-// The library also works with streams that do less:
+// The library also works with streams that do less, although TestTransport may refuse them:
 //
 //   - Read may return 0 and nil, for example at the end of a websocket message, but not 100 times
 //     in a row.

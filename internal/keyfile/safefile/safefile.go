@@ -22,6 +22,7 @@ const leftoverAge = time.Minute
 
 // Replace writes a file so that it has either its old or its new text, whenever the process or the host stops.
 // A file that is mounted by itself, or whose folder is read-only, cannot be replaced. Replace overwrites such a file.
+// If a process crashes while several replace one file, its temporary file may stay.
 func Replace(path string, text []byte, mode os.FileMode) error {
 	return ReplaceFrom(path, bytes.NewReader(text), mode)
 }
