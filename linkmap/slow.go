@@ -45,8 +45,11 @@ type slowLink struct {
 	Cell
 	since, last time.Time
 	episode     int  // links that became slow together have one number; 0 while it is too early to tell
-	doubted     bool // a slow host may explain it, so this judgement must find it slow without that host
+	doubted     bool // a slow host or a new range may explain it, so this judgement must find it slow again
 }
+
+// reported reports whether the link is part of a finding.
+func (s *slowLink) reported() bool { return s.episode != 0 }
 
 // slowPeriod is a past time in which a link was reported as slow. That time does not count as usual, because it would
 // hide the same fault for the next day.
@@ -123,7 +126,7 @@ func (m *Map) dropNormalLinks(now time.Time) {
 		if s.doubted {
 			return true
 		}
-		if s.episode == 0 {
+		if !s.reported() {
 			return s.last.Before(now)
 		}
 		normal := now.Sub(s.last).Seconds() >= normalAfter.Seconds()*scale
@@ -148,10 +151,10 @@ func (u *usualRanges) linksByEpisode(now time.Time) map[int][]link {
 	for _, l := range slices.SortedFunc(maps.Keys(u.slow), byName) {
 		s := u.slow[l]
 		certain := now.Sub(s.since) >= slowAfter || s.P50 > s.Usual.far()
-		if s.episode == 0 && certain {
+		if !s.reported() && certain {
 			s.episode = u.episodeFor(l)
 		}
-		if s.episode != 0 {
+		if s.reported() {
 			episodes[s.episode] = append(episodes[s.episode], l)
 		}
 	}

@@ -2,6 +2,7 @@ package linkmap
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -313,6 +314,39 @@ func TestOlderProbesCorrectARangeBeforeTheAlert(t *testing.T) {
 	c.run(3 * time.Minute)
 	if len(c.alerts) > 0 {
 		t.Error(c.alerts[0].Text)
+	}
+}
+
+// The history arrives newest first, so the map meets the quick period before the hours that are usual.
+func TestLinkThatWasBrieflyFasterIsNoFindingOnceTheHistoryIsThere(t *testing.T) {
+	c := newLogs(3, 1, 1)
+	c.slowDown(everywhere)
+	c.run(3 * time.Hour)
+	c.slowDown(nowhere)
+	c.run(12 * time.Minute)
+	c.slowDown(everywhere)
+	c.run(time.Hour)
+
+	c.pause = time.Second
+	c.open()
+	c.run(time.Minute)
+	if found := c.found(); found != "" {
+		t.Error(found)
+	}
+}
+
+func TestJitterRaisesNoAlertInAYoungCluster(t *testing.T) {
+	testkit.Slow(t)
+	for seed := range testkit.Sample[uint64](t, 40, 15) {
+		c := newLogs(12, 3, seed)
+		c.trip = func(_, _ int) time.Duration { // log-normal, with a median of 10 ms
+			return time.Duration(float64(10*time.Millisecond) * math.Exp(c.rng.NormFloat64()))
+		}
+		c.open()
+		c.run(6 * time.Minute)
+		if len(c.alerts) > 0 {
+			t.Errorf("seed %d: %s", seed, c.alerts[0].Text)
+		}
 	}
 }
 

@@ -169,6 +169,10 @@ const (
 	shortestSlot = 2 * time.Second
 	fewestSlots  = 12
 
+	// Slots are shorter than trustedSlot in the first five minutes. A range then rests on a few round
+	// trips, so it goes on learning while its link is only a little above it.
+	trustedSlot = 5 * time.Minute / fewestSlots
+
 	// A range needs fewestMedians. It goes from lowQuarters of the lowest to highQuarters of the
 	// highest, plus rangeMargin on each side. It begins no lower than the lowest divided by lowDivisor.
 	fewestMedians = 3

@@ -56,8 +56,9 @@ type linkSlot struct {
 	p50, p75 time.Duration
 }
 
-// learnUsual computes the usual range of each link, which is where its median round trip has been
-// in the last day. It cuts the history into slots, and takes the range of their medians.
+// learnUsual computes the usual range of each link (a pair of groups), which is where its median
+// round trip has been in the last day. It cuts the history into slots, and takes the range of their
+// medians.
 //
 // A fault must not become usual while it is younger than newNormal. So a link that is known to be
 // slow keeps its range, and beforeRise leaves out a fault that began before the map was made.
@@ -73,7 +74,12 @@ func (m *Map) learnUsual(now time.Time) {
 	// A link that has no round trips left is forgotten, unless a slow host is the reason.
 	ranges := m.rangesOfSlowHosts()
 	for l, slots := range m.slotsByLink(now, oldest) {
-		if u.keepsRange(now, l) {
+		slow := u.slow[l]
+		switch {
+		case slow == nil:
+		case u.mayBeUsual(slow):
+			slow.doubted = true // it must be found slow again, with its new range
+		case u.keepsRange(now, slow):
 			ranges[l] = u.ranges[l]
 			continue
 		}
@@ -112,14 +118,16 @@ func (m *Map) rangesOfSlowHosts() map[link]Range {
 	return ranges
 }
 
-// keepsRange reports whether a link is slow, so that its range must stay as it is.
-func (u *usualRanges) keepsRange(now time.Time, l link) bool {
-	s := u.slow[l]
-	if s == nil {
+// mayBeUsual reports whether older probes have just arrived that can show that a slow link was
+// always so. A mild rise that has been reported is left alone, because beforeRise does not see it.
+func (u *usualRanges) mayBeUsual(s *slowLink) bool {
+	return u.outdated && (!s.reported() || s.P50 > s.Usual.far())
+}
+
+// keepsRange reports whether the range of a slow link must stay as it is.
+func (u *usualRanges) keepsRange(now time.Time, s *slowLink) bool {
+	if !s.reported() && u.slot < trustedSlot {
 		return false
-	}
-	if s.episode == 0 && u.outdated {
-		return false // it is not reported yet, and the older probes may show that it is usual
 	}
 	return now.Sub(s.since) < newNormal
 }
