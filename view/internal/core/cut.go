@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// burst is the changes that wait for the next view. That view waits until no member is in doubt, and until no more
-// changes come. These are the two watermarks of Rapid (Suresh and others, ATC 2018), in time instead of counts.
+// burst is the changes that wait for the next view. That view waits until no more changes come, and until no member
+// is in doubt. These are the two watermarks of Rapid (Suresh and others, ATC 2018), in time instead of counts.
 type burst struct {
 	size    int           // how many changes wait; 0 between bursts
 	failed  int           // how many of these are failures
@@ -33,7 +33,7 @@ func (b *burst) update(now time.Duration, size, failed int) {
 		b.beganAt = now
 		b.grewAt = now
 		b.callAt = now
-		b.calledAt = 0
+		b.calledAt = 0 // the first round is due at once
 	}
 	b.size = size
 	b.failed = failed
@@ -70,7 +70,7 @@ func (c *coordinator) rollCall() {
 			c.calledAt = c.now
 		}
 	}
-	c.runBy(c.nextRollCall())
+	c.runBy(c.nextRollCall()) // wake up for the next round
 }
 
 func (c *coordinator) nextRollCall() time.Duration {
@@ -82,6 +82,7 @@ func (c *coordinator) missesRollCall(p *process) bool { return p.spoke < c.callA
 
 // cut collects joins, departures and other changes, and proposes them to Raft as one view when no
 // more are expected. It reports whether there are changes for a view, proposed or still waiting.
+// Rapid calls such a batch of changes a cut.
 func (c *coordinator) cut() bool {
 	change, size, doubt := c.pendingChange()
 	if size == 0 || !c.mayPropose(change) {

@@ -92,7 +92,7 @@ func (p *process) update(now time.Duration, m *wire.Message, ready bool) {
 		p.abstains = m.Has(wire.Abstains)
 	}
 
-	// A stuck member abstains too, but it acknowledges no view.
+	// A member whose jobs are all overdue (member.stuck) abstains too, but it acknowledges no view.
 	calledLeave := m.Has(wire.Abstains) && m.Acked > 0
 	p.departs = p.departs || calledLeave
 	if m.Has(wire.Leaving) {

@@ -28,7 +28,7 @@ const (
 // Settings are those that all members must share.
 type Settings struct {
 	Lease  time.Duration
-	Voters int
+	Voters int // how many are wanted
 }
 
 // Member is one run of a process.
