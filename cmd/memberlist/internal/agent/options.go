@@ -99,6 +99,9 @@ func (s *seedsFlag) Set(text string) error {
 // group of the help in cmd/memberlist/flaggroups.go, test that it takes effect (as lossy_test.go
 // does), describe it in docs/agent.md, and run make golden. Other subcommands define their flags in
 // their own files.
+//
+// A timing flag has its field, its line and its copy in timing.go instead, and is described in
+// docs/tuning.md. setParams of package whatif must copy it too.
 func (o *Options) AddFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.name, "name", "", "`name` of this member, unique in the cluster (default: the host's name)")
 	fs.StringVar(&o.bind, "bind", "0.0.0.0:7946", "listen on this `host:port`, UDP and TCP; port 0 takes any free one")

@@ -32,9 +32,13 @@ func TestSimulatorGetsTheParamsOfARealNode(t *testing.T) {
 			changesConfig = true
 			simulated := swim.LAN()
 			Cluster{Config: *conf}.setParams(&simulated)
-			want := paramsOfNode(t, conf)
-			if simulated != want {
-				t.Errorf("-%s %s: copy the setting in setParams\nsimulated: %+v\nreal node: %+v", f.Name, value, simulated, want)
+			got := reflect.ValueOf(simulated)
+			want := reflect.ValueOf(paramsOfNode(t, conf))
+			for i := range want.NumField() {
+				if !got.Field(i).Equal(want.Field(i)) {
+					t.Errorf("with -%s %s, %s is %v, but %v in a real node: correct setParams or swim.LAN",
+						f.Name, value, want.Type().Field(i).Name, got.Field(i), want.Field(i))
+				}
 			}
 		}
 		if !changesConfig {
