@@ -81,7 +81,7 @@ type Packet struct {
 //   - A deadline or Close ends a Read or Write that waits. After Close, the other end reads what
 //     was written before, and then io.EOF.
 //
-// The function TestTransport of package memberlisttest checks a transport against this list.
+// The function TestTransport of package memberlisttest checks most of this list.
 //
 // The library also works with streams that do less, although TestTransport may refuse them:
 //
@@ -89,9 +89,9 @@ type Packet struct {
 //     in a row.
 //   - Close may end only the sending direction, and deadlines may do nothing. A silent peer can
 //     then hold up an exchange, but [Memberlist.Shutdown] gives up on that stream.
-//   - A stream may end after one request and its answer. Members then exchange whole member lists
-//     instead of the differences. Config.Wires and a [SealPolicy] other than SealCompatible need
-//     streams that last longer.
+//   - A stream may end after one request and its answer, with io.EOF or io.ErrClosedPipe. Members
+//     then exchange whole member lists instead of the differences. Config.Wires and a [SealPolicy]
+//     other than SealCompatible need streams that last longer.
 //
 // A transport that implements NodeAwareTransport also receives node names. The library
 // adds and removes the header with Config.Label, so a transport carries it like any other
