@@ -166,7 +166,9 @@ var harmless = map[string]func(c *logs) func(minute int){
 	},
 	"5 % late packets": func(c *logs) func(int) {
 		c.trip = func(int, int) time.Duration {
-			if c.rng.IntN(20) == 0 || c.rng.IntN(20) == 0 { // the ping or the ack
+			isLate := func() bool { return c.rng.IntN(20) == 0 }
+			pingIsLate := isLate()
+			if pingIsLate || isLate() { // the ack
 				return slowTrip
 			}
 			return quickTrip
