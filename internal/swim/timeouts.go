@@ -32,6 +32,13 @@ func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) 
 	return k, shortest, time.Duration(p.SuspicionMaxMult) * shortest
 }
 
+// CanConfirm reports whether live members, which include the suspect and its accuser, are enough
+// to confirm a suspicion. Members that have left or failed stay in the list, but confirm nothing.
+func (p *Params) CanConfirm(live int) bool {
+	k, _, _ := p.SuspicionTimes(live)
+	return k > 0
+}
+
 // ShortestSuspicion returns the shortest timeout of SuspicionTimes. The rules for deafness and for pauses use it too.
 func (p *Params) ShortestSuspicion(n int) time.Duration {
 	_, shortest, _ := p.SuspicionTimes(n)

@@ -56,11 +56,13 @@ type suspicion struct {
 	refused      bool      // the port of the accused has refused a stream of this node
 }
 
-// newSuspicion returns a suspicion in a table of n members.
-func newSuspicion(p *swim.Params, now time.Time, accuser string, n int) *suspicion {
+// newSuspicion returns a suspicion in a list of n members, of which live are alive or suspect.
+func newSuspicion(p *swim.Params, now time.Time, accuser string, n, live int) *suspicion {
 	_, usual, longest := p.SuspicionTimes(n)
-	sp := &suspicion{start: now, accuser: accuser, max: longest, remindAt: now.Add(usual)}
-	sp.k, sp.min, sp.extra, sp.capped = p.Confirmations(n)
+	sp := &suspicion{start: now, accuser: accuser, min: usual, max: longest, remindAt: now.Add(usual)}
+	if p.CanConfirm(live) {
+		sp.k, sp.min, sp.extra, sp.capped = p.Confirmations(n)
+	}
 	sp.putOffLeft = maxPutOff * sp.min
 	return sp
 }

@@ -53,7 +53,7 @@ func TestSuspicionCountsEachAccuserOnce(t *testing.T) {
 func TestSuspicionIsCapped(t *testing.T) {
 	with, without := swim.LAN(), swim.LAN().Without("capped suspicion")
 	for n, needed := range map[int]int{100: 2, 128: 2, 999: 2, 1000: 3, 10_000: 4, 100_000: 5} {
-		capped, plain := newSuspicion(&with, protocolStart, "a", n), newSuspicion(&without, protocolStart, "a", n)
+		capped, plain := newSuspicion(&with, protocolStart, "a", n, n), newSuspicion(&without, protocolStart, "a", n, n)
 		for confirmations := range 7 {
 			want := plain.timeout()
 			if confirmations >= needed {
