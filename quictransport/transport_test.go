@@ -166,6 +166,14 @@ func TestClusterSurvivesANewAuthority(t *testing.T) {
 	})
 }
 
+func TestHeldBackRenewalsAtExpiry(t *testing.T) {
+	hubtest.Run(t, nil, func(c *hubtest.Cluster) {
+		hubtest.RenewalsAtExpiry(c, func(s *hubtest.Socket, f hub.Files) memberlist.NodeAwareTransport {
+			return hubtest.Must(New(Config{Conn: s, CertFile: f.Cert, KeyFile: f.Key, CAFile: f.CA, Verify: hub.VerifyName}))
+		})
+	})
+}
+
 func TestClusterSurvivesBadRenewals(t *testing.T) {
 	hubtest.Run(t, nil, func(c *hubtest.Cluster) {
 		hubtest.BadRenewals(c, func(s *hubtest.Socket, f hub.Files) memberlist.NodeAwareTransport {

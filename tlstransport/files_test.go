@@ -27,6 +27,14 @@ func TestClusterSurvivesANewAuthority(t *testing.T) {
 	})
 }
 
+func TestHeldBackRenewalsAtExpiry(t *testing.T) {
+	hubtest.Run(t, nil, func(c *hubtest.Cluster) {
+		hubtest.RenewalsAtExpiry(c, func(s *hubtest.Socket, f hub.Files) memberlist.NodeAwareTransport {
+			return hubtest.Must(New(withFiles(s, f)))
+		})
+	})
+}
+
 func TestClusterSurvivesBadRenewals(t *testing.T) {
 	hubtest.Run(t, nil, func(c *hubtest.Cluster) {
 		hubtest.BadRenewals(c, func(s *hubtest.Socket, f hub.Files) memberlist.NodeAwareTransport {

@@ -3,6 +3,7 @@
 package hubtest
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
@@ -54,8 +55,14 @@ func (a *Authority) Issue(name string, lasts time.Duration, usages ...x509.ExtKe
 	return a.sign(&x509.Certificate{DNSNames: []string{name}, ExtKeyUsage: usages}, lasts)
 }
 
+// IssueFrom returns a certificate that becomes valid at start, for a day.
+func (a *Authority) IssueFrom(name string, start time.Time) tls.Certificate {
+	return a.sign(&x509.Certificate{DNSNames: []string{name}, NotBefore: start}, time.Until(start)+Day)
+}
+
 func (a *Authority) sign(cert *x509.Certificate, lasts time.Duration) tls.Certificate {
-	cert.NotBefore, cert.NotAfter = time.Now().Add(-Day), time.Now().Add(lasts)
+	cert.NotBefore = cmp.Or(cert.NotBefore, time.Now().Add(-Day))
+	cert.NotAfter = time.Now().Add(lasts)
 	public, key, _ := ed25519.GenerateKey(nil)
 	signer := a.own
 	if cert.IsCA {

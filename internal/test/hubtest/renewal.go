@@ -75,3 +75,46 @@ func BadRenewals(c *Cluster, open func(*Socket, hub.Files) memberlist.NodeAwareT
 		}
 	}
 }
+
+// RenewalsAtExpiry gives two members a renewal from an authority that their own CAFile lacks. The
+// others trust the first of these authorities, so that member must stay. The second member fails
+// when its old certificate expires, and must go on naming the cause.
+func RenewalsAtExpiry(c *Cluster, open func(*Socket, hub.Files) memberlist.NodeAwareTransport) {
+	const lifetime = time.Minute + time.Second // ends just after a reload
+	oldEnd := time.Now().Add(lifetime)
+	trusted := NewAuthority()
+	files := map[string]hub.Files{}
+	withFiles := func(name string) *tls.Config {
+		if name == "n1" || name == "n2" {
+			files[name] = NewFiles(c.T, c.Authority.Issue(name, lifetime), c.Authority.PEM())
+		} else {
+			files[name] = NewFiles(c.T, c.Authority.Issue(name, Day), c.Authority.PEM()+trusted.PEM())
+		}
+		c.Open = func(s *Socket, _ *tls.Config) memberlist.NodeAwareTransport { return open(s, files[name]) }
+		return nil
+	}
+	c.Grow(3, withFiles)
+	accepted := c.Members[1]
+	refused := c.Members[2]
+	Renew(files[accepted.Name], trusted.Issue(accepted.Name, Day))
+	Renew(files[refused.Name], NewAuthority().Issue(refused.Name, Day))
+
+	time.Sleep(time.Until(oldEnd) + time.Second)
+	joining := c.Start("n3", withFiles("n3"))
+	if _, err := joining.Join(accepted.Seed()); err != nil {
+		c.Errorf("a join through %s, 1 s after its old certificate has expired: %v; want no error", accepted.Name, err)
+	}
+
+	time.Sleep(2 * time.Minute)
+	for _, m := range []*Member{c.Members[0], joining} {
+		_, listsAccepted := m.Member(accepted.Name)
+		_, listsRefused := m.Member(refused.Name)
+		if !listsAccepted || listsRefused {
+			c.Errorf("%s lists %v; want %s and not %s", m.Name, m.Members(), accepted.Name, refused.Name)
+		}
+	}
+	problems := refused.Status().ProblemLines
+	if !strings.Contains(problems, "key-error") || !strings.Contains(problems, "add its authority to CAFile") {
+		c.Errorf("%s reports %q; want key-error with its cause", refused.Name, problems)
+	}
+}
