@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -17,12 +18,15 @@ import (
 // MaxSnapshot bounds the bytes of a snapshot that is read. It has room for 262,144 members of 256 bytes.
 const MaxSnapshot = 64 << 20
 
+// temporarySuffix follows the name of a file in the names of its temporary files.
+const temporarySuffix = ".compact"
+
 // leftoverAge is the age at which a temporary file counts as the leftover of a crash.
 const leftoverAge = time.Minute
 
 // Replace writes a file so that it has either its old or its new text, whenever the process or the host stops.
 // A file that is mounted by itself, or whose folder is read-only, cannot be replaced. Replace overwrites such a file.
-// If a process crashes while several replace one file, its temporary file may stay.
+// The temporary file of a process that has crashed stays until a Replace finds it leftoverAge old.
 func Replace(path string, text []byte, mode os.FileMode) error {
 	return ReplaceFrom(path, bytes.NewReader(text), mode)
 }
@@ -54,14 +58,37 @@ func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 		return err
 	}
 	SyncName(path)
+	removeLeftovers(path)
 	return nil
+}
+
+// removeLeftovers removes the temporary files with a random name that crashes have left beside path,
+// because they may hold former keys. A recent one may belong to a running writer, and stays.
+func removeLeftovers(path string) {
+	dir := filepath.Dir(path)
+	prefix := filepath.Base(path) + temporarySuffix + "."
+	entries, _ := os.ReadDir(dir) // path is replaced, whether or not this works
+	for _, entry := range entries {
+		suffix, isTemporary := strings.CutPrefix(entry.Name(), prefix)
+		if !isTemporary || !isRandomText(suffix) {
+			continue
+		}
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > leftoverAge {
+			os.Remove(filepath.Join(dir, entry.Name()))
+		}
+	}
+}
+
+// isRandomText reports whether s may be a result of rand.Text: 26 or more characters of base32.
+func isRandomText(s string) bool {
+	return len(s) >= 26 && strings.Trim(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
 
 // createBeside makes the temporary file that is to replace path. Members that share a key file
 // write it at the same time, so a writer that finds the usual name taken uses a random one.
 func createBeside(path string, mode os.FileMode) (*os.File, error) {
 	const onlyNew = os.O_WRONLY | os.O_CREATE | os.O_EXCL
-	usual := path + ".compact"
+	usual := path + temporarySuffix
 	f, err := os.OpenFile(usual, onlyNew, mode)
 	if !errors.Is(err, os.ErrExist) {
 		return f, err
