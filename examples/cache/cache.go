@@ -67,7 +67,7 @@ func (c *cache) put(key string, value []byte) {
 }
 
 // dropMoved deletes the keys that another replica owns now. They would be stale if they came back. A real cache also lets
-// entries expire, because a replica that was paused does not see that its keys were elsewhere.
+// entries expire, because a replica that was paused or cut off does not see that its keys were elsewhere.
 func (c *cache) dropMoved() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
