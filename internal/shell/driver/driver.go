@@ -1,7 +1,8 @@
 // Package driver runs the protocol: it owns the core with its lock, its clock and its timer, and hands the effects
 // of each step to the other parts.
 //
-// A step is the only way to change the protocol's state:
+// Each change of the protocol's state that has effects or moves a deadline is a step. Other changes,
+// such as the zones that askZones sets, need only the lock, which Read takes. A step runs like this:
 //
 //	lock → read the clock → f → collect ended waits, queue notices → unlock
 //	     → send packets → end the waits → open streams → log and metrics
