@@ -98,9 +98,11 @@ func TestCurve(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, err := os.ReadFile(file); string(got) != want {
-		t.Errorf("%s is not the picture of %s (%v): run make golden", file, recordedRuns, err)
+	got, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatalf("%v: run make golden", err)
 	}
+	script.Compare(t, script.Recording{File: file, Line: 1, What: "the picture of " + recordedRuns, Text: string(got)}, want)
 }
 
 // readTrends reads the table of the recorded runs, which has a column for each size.

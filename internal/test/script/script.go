@@ -69,13 +69,14 @@ func runFile(t *testing.T, file string, run func(Command) string) {
 			continue
 		}
 		got := strings.TrimRight(run(s.cmd), "\n")
-		if got != s.want && !rewrite {
-			t.Errorf("%s: %s\ngot:\n%s\nwant (go test -rewrite replaces it):\n%s", s.cmd.Pos, s.cmd.Name, got, s.want)
-		}
-		out.WriteString("----\n")
 		if got != "" {
-			out.WriteString(got + "\n")
+			got += "\n"
 		}
+		if !rewrite {
+			what := fmt.Sprintf("the output of %q", strings.TrimSpace(s.cmd.Name+" "+s.cmd.Line))
+			Compare(t, Recording{File: file, Line: s.wantLine, What: what, Text: s.want}, got)
+		}
+		out.WriteString("----\n" + got)
 	}
 	if rewrite {
 		if err := os.WriteFile(file, []byte(out.String()), 0o644); err != nil {
@@ -86,9 +87,10 @@ func runFile(t *testing.T, file string, run func(Command) string) {
 
 // step is a command with the text before its output, or the text at the end of the file.
 type step struct {
-	text string
-	cmd  Command
-	want string
+	text     string
+	cmd      Command
+	want     string
+	wantLine int // where want begins in the file
 }
 
 func parse(file, data string) ([]step, error) {
@@ -113,12 +115,11 @@ func parse(file, data string) ([]step, error) {
 			cur.text += line + "\n"
 			continue
 		}
-		var want []string
+		cur.wantLine = i + 2
 		for i++; i < len(lines) && strings.TrimSpace(lines[i]) != ""; i++ {
-			want = append(want, lines[i])
+			cur.want += lines[i] + "\n"
 		}
 		i-- // the blank line belongs to the text of the next step
-		cur.want = strings.Join(want, "\n")
 		steps = append(steps, cur)
 		cur = step{}
 	}
@@ -146,7 +147,7 @@ func parseCommand(line string) Command {
 // A text without content fails the test, also with -rewrite.
 func Section(t *testing.T, file, name, want string) {
 	t.Helper()
-	SectionLike(t, file, name, want, func(text string) string { return text })
+	SectionLike(t, file, name, want, unchanged)
 }
 
 // SectionLike is Section for a text that differs from run to run. The texts are compared
@@ -166,13 +167,15 @@ func SectionLike(t *testing.T, file, name, want string, essence func(text string
 	if !ok || !ok2 {
 		t.Fatalf("%s has no section %s", file, name)
 	}
-	rewrite := Rewrites(t)
+	if !Rewrites(t) {
+		line := strings.Count(before+begin, "\n") + 1
+		Compare(t, Recording{File: file, Line: line, What: fmt.Sprintf("the section %q", name), Text: got, essence: essence}, want)
+		return
+	}
 	if essence(got) == essence(want) {
 		return
 	}
-	if !rewrite {
-		t.Errorf("%s: the section %s is not up to date: run make golden. It should be like this:\n%s", file, name, want)
-	} else if err := os.WriteFile(file, []byte(before+begin+want+end+after), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(before+begin+want+end+after), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

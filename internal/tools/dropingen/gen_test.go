@@ -1,12 +1,12 @@
 package dropingen
 
 import (
-	"bytes"
 	"flag"
 	"os"
 	"path/filepath"
 	"testing"
 
+	"github.com/swimguard/memberlist/internal/test/script"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
@@ -30,8 +30,6 @@ func TestDropinIsFresh(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !bytes.Equal(got, want) {
-			t.Errorf("%s is stale: run make golden", p.File)
-		}
+		script.Compare(t, script.Recording{File: p.File, Line: 1, What: "the generated code", Text: string(got)}, string(want))
 	}
 }
