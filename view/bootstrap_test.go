@@ -45,7 +45,7 @@ func TestOneReplicaWithARoster(t *testing.T) {
 		c.silence(old)
 		time.Sleep(time.Minute)
 		if !slices.Equal(m.Status().WaitsFor, []string{"old"}) {
-			c.Errorf("%+v", m.Status())
+			c.Errorf("WaitsFor = %q, want only old; status: %+v", m.Status().WaitsFor, m.Status())
 		}
 		pods.Store([]string{"new"})
 		c.within(10*time.Second, "the recovery", c.whole)
@@ -60,8 +60,14 @@ func TestBrokenRosterShowsAndDisturbsNothing(t *testing.T) {
 		c.conf.Roster = func(context.Context) ([]string, error) { <-c.Context().Done(); return nil, nil }
 		hanging := c.start("hanging")
 		time.Sleep(time.Minute)
-		if !c.whole() || failing.Status().RosterError == "" || hanging.Status().RosterError == "" || !c.logged("forbidden") {
-			c.Errorf("%+v\n%+v", failing.Status(), hanging.Status())
+		if !c.whole() {
+			c.Errorf("the group has no agreed view with all leases:\n%s", c.log.String())
+		}
+		if failing.Status().RosterError == "" || hanging.Status().RosterError == "" {
+			c.Errorf("RosterError = %q for a failing roster and %q for a hanging one, want both set", failing.Status().RosterError, hanging.Status().RosterError)
+		}
+		if !c.logged("forbidden") {
+			c.Errorf("the log lacks the roster's error, forbidden:\n%s", c.log.String())
 		}
 		if !c.logged("does not mean that the quorum is lost") {
 			c.Error("the warning reads like a lost quorum")

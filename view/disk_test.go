@@ -103,7 +103,7 @@ func TestVoterWhoseWritesFailLosesItsVote(t *testing.T) {
 	duringWrite(t, sizes, stall(100*ms, io.ErrShortWrite), func(c *cluster, m *member) {
 		c.keepLeases(3*lease, c.members[:3])
 		if s := m.Status(); s.StoreError == "" || s.Role != viewstatus.RoleMember {
-			c.Errorf("%+v", s)
+			c.Errorf("StoreError = %q, Role = %v; want an error, and a member without a vote", s.StoreError, s.Role)
 		}
 	})
 }
@@ -113,8 +113,11 @@ func TestGroupGoesOnWithoutAVoterWhoseWriteHangs(t *testing.T) {
 	duringWrite(t, sizes, stall(6*lease, nil), func(c *cluster, m *member) {
 		c.forget(m)
 		c.keepLeases(4*lease, c.members[:2])
-		if !c.whole() || m.Status().LeaseLeft > 0 {
-			c.Errorf("%+v", m.Status())
+		if !c.whole() {
+			c.Errorf("the others have no agreed view with all leases:\n%s", c.log.String())
+		}
+		if m.Status().LeaseLeft > 0 {
+			c.Errorf("the voter whose write hangs has a lease for %v, want none", m.Status().LeaseLeft)
 		}
 		c.kill(m)
 	})

@@ -83,7 +83,7 @@ func TestFailover(t *testing.T) {
 			slices.Sort(views)
 			c.Logf("%s: the view after %v (%v), a holder after %v at worst", f.name, views[*runs/2], slices.Max(views), slices.Max(holders))
 			if views[*runs/2] > f.view {
-				c.Fail()
+				c.Errorf("%s: the median time to the next view is %v, want at most %v", f.name, views[*runs/2], f.view)
 			}
 		}
 		if c.logged("lost its lease") {

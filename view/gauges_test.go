@@ -14,7 +14,7 @@ func TestGaugeShowsAFailingRoster(t *testing.T) {
 	for text, want := range map[string]float64{"": 0, "forbidden": 1} {
 		r.gauges(Status{RosterError: text})
 		if got := sink.Value("memberlist.view.roster_failing"); got != want {
-			t.Errorf("%q: %v", text, got)
+			t.Errorf("RosterError %q: roster_failing = %v, want %v", text, got, want)
 		}
 	}
 }

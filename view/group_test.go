@@ -65,7 +65,7 @@ func TestRestartsOfAMajority(t *testing.T) {
 				}
 			}
 			if c.logged("ERROR") || c.logged("allow a second leader") {
-				c.Error(c.log.String())
+				c.Errorf("the log has an error, or a warning of a second leader; want neither:\n%s", c.log.String())
 			}
 		})
 	}
@@ -81,7 +81,7 @@ func TestFound(t *testing.T) {
 		c.kill(c.members[:3]...)
 		time.Sleep(lease) // memberlist needs longer for so many
 		if s := m.Status(); s.Spare != -1 || !strings.Contains(s.NoLease, `["m0" "m1" "m2"]`) {
-			c.Errorf("%+v", s)
+			c.Errorf("Spare = %d, NoLease = %q; want -1, and m0, m1 and m2 named", s.Spare, s.NoLease)
 		}
 		time.Sleep(time.Minute)
 		began := time.Now()
@@ -143,8 +143,11 @@ func TestNineLeaveAtOnce(t *testing.T) {
 			}
 			all.Wait()
 			time.Sleep(2 * lease)
-			if n < 9 && !c.whole() || c.logged("lost its lease") {
-				c.Error(c.log.String())
+			if n < 9 && !c.whole() {
+				c.Errorf("%d have left: the last member has no agreed view with a lease:\n%s", n, c.log.String())
+			}
+			if c.logged("lost its lease") {
+				c.Errorf("%d have left: a member has lost its lease:\n%s", n, c.log.String())
 			}
 		})
 	}
@@ -160,12 +163,15 @@ func TestIslandsThatMeetSaySo(t *testing.T) {
 		c.check(err)
 		time.Sleep(2 * lease)
 		c.members = append(c.members, a)
-		if !c.whole() || !c.logged(`ERROR msg="view: two groups have met`) {
-			c.Error(c.log.String())
+		if !c.whole() {
+			c.Errorf("the two groups have not become one with all leases:\n%s", c.log.String())
+		}
+		if !c.logged(`ERROR msg="view: two groups have met`) {
+			c.Errorf("the log lacks the error that two groups have met:\n%s", c.log.String())
 		}
 		time.Sleep(5 * time.Minute)
 		if !c.logged("Expect is 1, but 2 members run") {
-			c.Error(c.log.String())
+			c.Errorf("the log lacks \"Expect is 1, but 2 members run\":\n%s", c.log.String())
 		}
 	})
 }
@@ -207,8 +213,17 @@ func TestGroupRunsBesideAStuckDelegateAndABystander(t *testing.T) {
 		c.within(4500*ms, "a leader", c.whole)
 		c.check(c.members[0].list.SendBestEffort(m.list.LocalNode(), []byte("block")))
 		time.Sleep(time.Minute)
-		if next(c, stuck.got) != "block" || !c.whole() || m.View().Number != 1 || c.logged("lost its lease") {
-			c.Error(c.log.String())
+		if got := next(c, stuck.got); got != "block" {
+			c.Errorf("the delegate got %q, want block:\n%s", got, c.log.String())
+		}
+		if !c.whole() {
+			c.Errorf("the group has no agreed view with all leases:\n%s", c.log.String())
+		}
+		if m.View().Number != 1 {
+			c.Errorf("view number = %d, want 1:\n%s", m.View().Number, c.log.String())
+		}
+		if c.logged("lost its lease") {
+			c.Errorf("a member has lost its lease:\n%s", c.log.String())
 		}
 	})
 }
@@ -227,7 +242,7 @@ func TestMetricsAreThoseOfTheManual(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		data := sink.Data()[0]
 		if data.Gauges["memberlist.view.leader"].Value != 1 || data.Counters["memberlist.view.dropped"].Sum != 1 {
-			c.Errorf("%v\n%v", data.Gauges, data.Counters)
+			c.Errorf("want 1 for the gauge memberlist.view.leader and the counter memberlist.view.dropped:\n%v\n%v", data.Gauges, data.Counters)
 		}
 		got, want := map[string]bool{}, map[string]bool{}
 		for _, key := range slices.Concat(slices.Collect(maps.Keys(data.Gauges)), slices.Collect(maps.Keys(data.Counters)), slices.Collect(maps.Keys(data.Samples))) {

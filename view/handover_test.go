@@ -76,7 +76,7 @@ func (c *cluster) wantNoWarning() {
 	c.Helper()
 	for line := range strings.Lines(c.log.String()) {
 		if !strings.Contains(line, "level=INFO") && !strings.Contains(line, "without a key") {
-			c.Error(line)
+			c.Errorf("the log has %q, want no warning or error", line)
 		}
 	}
 }
@@ -88,11 +88,17 @@ func TestJoinMovesAFewSlowJobsOnce(t *testing.T) {
 		b.runOn(c.start("new"))
 		c.within(6*time.Second, "the handover", b.allRun)
 		time.Sleep(time.Minute)
-		if !b.allRun() || c.members[0].View().Number != 2 || len(b.causes) == 0 || len(b.causes) > batchKeys/2 {
-			c.Errorf("view %d, and %d jobs have moved", c.members[0].View().Number, len(b.causes))
+		if !b.allRun() {
+			c.Error("not all jobs run a minute after the handover")
+		}
+		if c.members[0].View().Number != 2 {
+			c.Errorf("view number = %d, want 2", c.members[0].View().Number)
+		}
+		if len(b.causes) == 0 || len(b.causes) > batchKeys/2 {
+			c.Errorf("%d jobs have moved, want 1 to %d", len(b.causes), batchKeys/2)
 		}
 		if slices.ContainsFunc(b.causes, func(err error) bool { return err != view.ErrHandover || !errors.Is(err, view.ErrLost) }) {
-			c.Error(b.causes)
+			c.Errorf("the jobs ended with %v, want only ErrHandover, which matches ErrLost", b.causes)
 		}
 	})
 }
@@ -147,8 +153,17 @@ func TestStandbyMemberGetsNoWorkUntilItAsks(t *testing.T) {
 			gateway.SetStandby(standby)
 			time.Sleep(6 * time.Second)
 			v := gateway.View()
-			if !b.allRun() || v.Leader != "m0" || slices.Contains(v.Standby, "gateway") != standby || gateway.Status().Spare != 1 {
-				c.Errorf("standby %v: %+v", standby, gateway.Status())
+			if !b.allRun() {
+				c.Errorf("standby %v: not all jobs run", standby)
+			}
+			if v.Leader != "m0" {
+				c.Errorf("standby %v: leader = %q, want m0", standby, v.Leader)
+			}
+			if slices.Contains(v.Standby, "gateway") != standby {
+				c.Errorf("standby %v: members on standby = %q, want gateway among them exactly if it is on standby", standby, v.Standby)
+			}
+			if gateway.Status().Spare != 1 {
+				c.Errorf("standby %v: Spare = %d, want 1", standby, gateway.Status().Spare)
 			}
 			if owners := v.Owners(key, 3); owners[0] != c.holder(key).name || slices.Contains(owners, "gateway") == standby {
 				c.Errorf("standby %v: the owners are %v", standby, owners)
@@ -159,8 +174,11 @@ func TestStandbyMemberGetsNoWorkUntilItAsks(t *testing.T) {
 			m.SetStandby(true)
 		}
 		time.Sleep(2 * time.Minute)
-		if gateway.Owners(view.Leadership, 1) != nil || !c.logged("all members are on standby") {
-			c.Errorf("%+v", gateway.View())
+		if gateway.Owners(view.Leadership, 1) != nil {
+			c.Errorf("owners of the leadership = %v, want none when all are on standby", gateway.Owners(view.Leadership, 1))
+		}
+		if !c.logged("all members are on standby") {
+			c.Errorf("the log lacks \"all members are on standby\":\n%s", c.log.String())
 		}
 	})
 }
@@ -178,8 +196,14 @@ func TestKeyWhoseOwnHasReturnedIsReportedAsIdle(t *testing.T) {
 			sink := status.NodeMetrics(first.list)
 			first.result <- errors.New("failure")
 			time.Sleep(2 * lease)
-			if s := first.Status(); s.Idle != 1 || s.IdleKeys[0] != "key" || !c.logged("keys are idle") || sink.Value("memberlist.view.idle_keys") != 1 {
-				c.Errorf("%+v", s)
+			if s := first.Status(); s.Idle != 1 || s.IdleKeys[0] != "key" {
+				c.Errorf("Idle = %d, IdleKeys = %q; want 1, [key]", s.Idle, s.IdleKeys)
+			}
+			if !c.logged("keys are idle") {
+				c.Errorf("the log lacks \"keys are idle\":\n%s", c.log.String())
+			}
+			if sink.Value("memberlist.view.idle_keys") != 1 {
+				c.Errorf("the gauge idle_keys = %v, want 1", sink.Value("memberlist.view.idle_keys"))
 			}
 			fix(c, first.member)
 			c.within(time.Second, name, func() bool { return first.Status().Idle == 0 })
@@ -237,8 +261,12 @@ func TestDrainLimitsAJobThatTheProgramCancelsOnceItsKeyIsToMove(t *testing.T) {
 		time.Sleep(lease)
 		first.SetStandby(true)
 		time.Sleep(time.Minute)
-		if leader := c.holder(view.Leadership); first.Status().Overdue != 1 || leader == nil || leader == first {
-			c.Errorf("%+v", first.Status())
+		leader := c.holder(view.Leadership)
+		if first.Status().Overdue != 1 {
+			c.Errorf("Overdue = %d, want 1", first.Status().Overdue)
+		}
+		if leader == nil || leader == first {
+			c.Errorf("the leadership has not moved to another member; status of the old leader: %+v", first.Status())
 		}
 	})
 }

@@ -23,8 +23,18 @@ func TestLeaderThatIsCutOffStopsBeforeTheNextBegins(t *testing.T) {
 			c.Errorf("cancelled %v before the lease ends, with %v", left, context.Cause(first.ctx))
 		}
 		first.result <- errors.New("fenced")
-		if second := next(c, turns); second.token <= first.token || c.holder(view.Leadership) != second.member || len(results) > 0 || !c.logged("fenced") {
-			c.Errorf("tokens %d and %d; %d calls of Own have ended", first.token, second.token, len(results))
+		second := next(c, turns)
+		if second.token <= first.token {
+			c.Errorf("the next leader's token is %d, want more than %d", second.token, first.token)
+		}
+		if c.holder(view.Leadership) != second.member {
+			c.Errorf("the job runs on %s, which does not hold the leadership", second.name)
+		}
+		if len(results) > 0 {
+			c.Errorf("%d calls of Own have ended, want 0", len(results))
+		}
+		if !c.logged("fenced") {
+			c.Errorf("the log lacks the job's error, fenced:\n%s", c.log.String())
 		}
 	})
 }
@@ -83,8 +93,11 @@ func TestKeyMovesWhenItsJobReturnsOrItsLeaseEnds(t *testing.T) {
 				c.Fatal("the key has moved within the lease")
 			}
 			time.Sleep(time.Minute)
-			if slices.Contains(first.View().Members, first.name) || !c.logged("has not returned") {
-				c.Fatalf("%+v", first.Status())
+			if slices.Contains(first.View().Members, first.name) {
+				c.Fatalf("members = %q, want %s removed, whose job does not return", first.View().Members, first.name)
+			}
+			if !c.logged("has not returned") {
+				c.Fatalf("the log lacks \"has not returned\":\n%s", c.log.String())
 			}
 			first.result <- nil
 			c.within(lease, "the return", c.whole)

@@ -41,7 +41,7 @@ func TestStartWarnsWithoutAKey(t *testing.T) {
 			c.adjust = func(lc *memberlist.Config, _ *view.Config) { lc.SecretKey = key }
 			c.boot(2)
 			if c.logged("WARN") != (key == nil) {
-				c.Error(c.log.String())
+				c.Errorf("with a key of %d bytes: the log must have a warning exactly if there is no key:\n%s", len(key), c.log.String())
 			}
 		})
 	}
@@ -58,7 +58,7 @@ func TestStartRefusesAFileThatItCannotTrust(t *testing.T) {
 		good, err := os.ReadFile(path)
 		c.check(err)
 		if info, _ := os.Stat(path); info.Mode() != 0o600 && runtime.GOOS != "windows" {
-			c.Error(info.Mode())
+			c.Errorf("the file has the mode %v, want 0600", info.Mode())
 		}
 		for i := range good {
 			flipped := bytes.Clone(good)
@@ -91,8 +91,14 @@ func TestVoterThatCannotWriteDecidesNothing(t *testing.T) {
 		c.conf.Dir = ""
 		c.start("new")
 		time.Sleep(3 * lease)
-		if m.View().Number != 1 || m.Status().StoreError == "" || !c.logged("cannot write") {
-			c.Fatalf("%+v", m.Status())
+		if m.View().Number != 1 {
+			c.Fatalf("view number = %d, want 1 while the voter cannot write", m.View().Number)
+		}
+		if m.Status().StoreError == "" {
+			c.Fatal("StoreError is empty, want the error of the write")
+		}
+		if !c.logged("cannot write") {
+			c.Fatalf("the log lacks \"cannot write\":\n%s", c.log.String())
 		}
 		c.check(os.RemoveAll(obstacle))
 		c.within(2*lease, "the view", c.whole)

@@ -19,7 +19,7 @@ func TestOwnersLeaveOutMembersOnStandby(t *testing.T) {
 	members := []*state.Member{{Name: "c", Standby: true}, {Name: "b"}, {Name: "a", Standby: true}}
 	v := newView(&core.Rights{State: &state.State{Members: members, Leader: members[1]}})
 	if got := fmt.Sprint(v.Standby, v.Owners("key", 3), v.Owners(Leadership, 0)); got != "[a c] [b] []" {
-		t.Error(got)
+		t.Errorf("members on standby, 3 owners of a key, and 0 owners of the leadership = %s; want [a c] [b] []", got)
 	}
 }
 

@@ -49,8 +49,17 @@ func TestRosterReadsAllPagesConsistently(t *testing.T) {
 	}
 	roster, dir := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
-		if r.URL.Path != "/api/v1/namespaces/shop/pods" || q.Has("resourceVersion") || q.Get("labelSelector") != "app in (a, b)" || r.Header.Get("Authorization") != "Bearer rotated" {
-			t.Errorf("%v with %v", r.URL, r.Header)
+		if r.URL.Path != "/api/v1/namespaces/shop/pods" {
+			t.Errorf("path = %s, want /api/v1/namespaces/shop/pods", r.URL.Path)
+		}
+		if q.Has("resourceVersion") {
+			t.Errorf("the query %q has a resourceVersion, which allows a stale answer", r.URL.RawQuery)
+		}
+		if q.Get("labelSelector") != "app in (a, b)" {
+			t.Errorf(`labelSelector = %q, want "app in (a, b)"`, q.Get("labelSelector"))
+		}
+		if r.Header.Get("Authorization") != "Bearer rotated" {
+			t.Errorf(`Authorization = %q, want "Bearer rotated"`, r.Header.Get("Authorization"))
 		}
 		io.WriteString(w, pages[q.Get("continue")])
 	})
@@ -115,7 +124,7 @@ func TestPodWithANodeMayRunUntilItHasEnded(t *testing.T) {
 		var p pod
 		p.Spec.NodeName, p.Status.Phase, p.Status.Conditions = "node", phase, []condition{{"PodScheduled", "False"}}
 		if p.mayRun() != want {
-			t.Errorf("%s: %v", phase, !want)
+			t.Errorf("phase %s: mayRun() = %v, want %v", phase, !want, want)
 		}
 	}
 }

@@ -43,6 +43,6 @@ func TestTheJobMovesWhenItsReplicaStops(t *testing.T) {
 	})
 	tokens := regexp.MustCompile(`fencing token \d+`).FindAllString(lines.Text(), -1)
 	if len(slices.Compact(tokens)) < 2 || strings.Contains(lines.Text(), "aborted") {
-		t.Error(lines.Text())
+		t.Errorf("the log must show at least two fencing tokens, and no aborted job:\n%s", lines.Text())
 	}
 }

@@ -53,7 +53,7 @@ func newChecker() checker {
 func (w *world) breach(what string) {
 	w.breaches[what]++
 	if w.strict {
-		w.t.Fatalf("%s\n%s", what, w.dump())
+		w.t.Fatalf("a guarantee is broken: %s\n%s", what, w.dump())
 	}
 }
 

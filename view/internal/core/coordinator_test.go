@@ -164,8 +164,14 @@ func TestNewViewClearsOnlyItsNewMembers(t *testing.T) {
 	g.now += second
 	g.co.log.machine.Apply(&state.Entry{Change: &state.Change{Joined: []*state.Member{g.p["x"].record}}})
 	g.co.applied(g.s)
-	if !g.p["b"].accused || g.p["x"].accused || g.co.viewAt != g.now || g.co.settleAfter != origin {
-		t.Errorf("%+v\n%+v\n%+v", g.p["b"], g.p["x"], g.co)
+	if !g.p["b"].accused || g.p["x"].accused {
+		t.Errorf("accused: old member %v, new member %v; want true, false", g.p["b"].accused, g.p["x"].accused)
+	}
+	if g.co.viewAt != g.now {
+		t.Errorf("viewAt = %v, want the time of the new view, %v", g.co.viewAt, g.now)
+	}
+	if g.co.settleAfter != origin {
+		t.Errorf("settleAfter = %v, want the unchanged %v", g.co.settleAfter, origin)
 	}
 }
 
@@ -349,7 +355,7 @@ func TestNewProcessSharesASingleSeatWithAnOlderOne(t *testing.T) {
 		b := g.p["b"]
 		b.sent, b.spoke, b.heard = g.now+tc.older, g.now, g.now
 		if got := g.nextCommittee(); got != tc.want {
-			t.Errorf("%+v: %q", tc, got)
+			t.Errorf("coordinator's age %v, b older by %v: proposed voters = %q, want %q", tc.age, tc.older, got, tc.want)
 		}
 	}
 }
@@ -395,7 +401,7 @@ func TestHiddenMemberCanLeave(t *testing.T) {
 	g := newGroup("abc")
 	g.HandleLossy(&wire.Message{Kind: wire.Renew, Epoch: g.epoch, Boot: 2, Flags: wire.Leaving})
 	if change, _, _ := g.co.pendingChange(); len(change.Left) != 1 {
-		t.Errorf("%+v", change)
+		t.Errorf("pending change = %+v, want one member that leaves", change)
 	}
 }
 
@@ -414,7 +420,7 @@ func TestFileHasPendingEntriesAndTheirRules(t *testing.T) {
 	g.voter.drain()
 	g.co.log.store(f)
 	if len(f.Entries) != 1 || f.Rules != state.StandbyRules {
-		t.Errorf("%+v", f)
+		t.Errorf("the file has %d entries and the rules %v, want 1 and StandbyRules", len(f.Entries), f.Rules)
 	}
 }
 

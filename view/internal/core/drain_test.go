@@ -132,7 +132,7 @@ func TestSingleVoterInACrashLoopLosesItsSeat(t *testing.T) {
 			w.boot(2).crashLoop(0, 2300*ms, 40)
 			w.sleep(20 * second)
 			if w.until(time.Minute, func() bool { return !w.allRun() }) {
-				t.Error(w.dump())
+				t.Errorf("a job has stopped after the crash loop, want all to keep running:\n%s", w.dump())
 			}
 		})
 	}
@@ -159,8 +159,17 @@ func TestStandbyHandsOverAndMayVote(t *testing.T) {
 			w.sleep(second)
 			w.within(10*second, "all jobs run", w.allRun)
 			want := slices.DeleteFunc(slices.Clone(before), func(key string) bool { return standby || key == state.Leadership })
-			if got := w.keysOf(h); !slices.Equal(got, want) || !isVoter(h) || w.overlaps+w.notes[Lapsed] > 0 || w.notes[Switched] != len(w.hosts) {
-				t.Errorf("standby %v: keys %q, want %q\n%s", standby, got, want, w.dump())
+			if got := w.keysOf(h); !slices.Equal(got, want) {
+				t.Errorf("standby %v: keys = %q, want %q\n%s", standby, got, want, w.dump())
+			}
+			if !isVoter(h) {
+				t.Errorf("standby %v: the member is no longer a voter\n%s", standby, w.dump())
+			}
+			if w.overlaps+w.notes[Lapsed] > 0 {
+				t.Errorf("standby %v: %d overlapping jobs and %d lapsed leases, want none\n%s", standby, w.overlaps, w.notes[Lapsed], w.dump())
+			}
+			if w.notes[Switched] != len(w.hosts) {
+				t.Errorf("standby %v: %d switches of the rules, want one for each of the %d members\n%s", standby, w.notes[Switched], len(w.hosts), w.dump())
 			}
 		}
 	})
@@ -202,7 +211,7 @@ func TestManyViewsDuringALargeDrainCancelNoOtherJob(t *testing.T) {
 		w.sleep(350 * ms)
 	}
 	if lead.revoked > 0 {
-		t.Error(w.dump())
+		t.Errorf("the leader's job was cancelled by views that do not move its key:\n%s", w.dump())
 	}
 }
 
@@ -242,8 +251,11 @@ func TestStandbyMembersWithDirKeepTheirSeats(t *testing.T) {
 	w.conf.Durable, w.conf.Standby = false, false
 	w.startAll(9)
 	w.sleep(3 * lease)
-	if !w.whole() || count(gateways, isVoter) != len(gateways) {
-		t.Error(w.dump())
+	if !w.whole() {
+		t.Errorf("the group has no settled view with all leases:\n%s", w.dump())
+	}
+	if count(gateways, isVoter) != len(gateways) {
+		t.Errorf("%d of the %d members on standby are voters, want all:\n%s", count(gateways, isVoter), len(gateways), w.dump())
 	}
 }
 

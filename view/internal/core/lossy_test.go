@@ -171,8 +171,10 @@ func TestHiddenVoterIsNotElected(t *testing.T) {
 		sick := w.where(isFollower)[i]
 		w.silence(w.where(isCoordinator)...)
 		w.losePackets(sick, 0, 0, 0)
-		if w.until(2*lease, func() bool { return isCoordinator(sick) }) || !holding(without(w.hosts, sick)) {
-			t.Error(w.dump())
+		if w.until(2*lease, func() bool { return isCoordinator(sick) }) {
+			t.Errorf("the hidden voter became the coordinator:\n%s", w.dump())
+		} else if !holding(without(w.hosts, sick)) {
+			t.Errorf("the other members have no settled view with all leases:\n%s", w.dump())
 		}
 	}
 }

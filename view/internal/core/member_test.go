@@ -112,8 +112,15 @@ func TestStatusNamesOnlyOverdueKeys(t *testing.T) {
 	g.now += second
 	g.m.markOverdue()
 	g.m.holds["running"] = new(hold)
-	if s := g.Status(); s.Draining != 2 || s.Overdue != 1 || g.m.overdue != 1 || fmt.Sprint(s.OverdueKeys) != "[hung]" {
-		t.Errorf("%+v", s)
+	s := g.Status()
+	if s.Draining != 2 {
+		t.Errorf("Draining = %d, want 2", s.Draining)
+	}
+	if s.Overdue != 1 || g.m.overdue != 1 {
+		t.Errorf("Overdue = %d in the status and %d in the member, want 1", s.Overdue, g.m.overdue)
+	}
+	if fmt.Sprint(s.OverdueKeys) != "[hung]" {
+		t.Errorf("OverdueKeys = %s, want [hung]", fmt.Sprint(s.OverdueKeys))
 	}
 }
 
@@ -240,7 +247,7 @@ func TestRaiseCompletesWhenItsViewIsSettled(t *testing.T) {
 	}
 	g.Raise(105)
 	if r := g.renewal(); r.Floor != 105 {
-		t.Errorf("%+v", r)
+		t.Errorf("the renewal has Floor = %d, want 105", r.Floor)
 	}
 	expect(105, "false false")
 	g.learn(state.Change{})
@@ -432,6 +439,6 @@ func TestChangesNeedAStateToBeginWith(t *testing.T) {
 	g.m.reset()
 	g.learn(state.Change{Joined: g.s.Members})
 	if g.Progress().InView {
-		t.Errorf("%+v", g.m.newest())
+		t.Errorf("the member is in the view %+v, want none from a change without a state", g.m.newest())
 	}
 }

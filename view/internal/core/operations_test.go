@@ -113,8 +113,11 @@ func TestFoundRefusesBesideALease(t *testing.T) {
 		var founding *Founding
 		w.step(h, func() { founding = h.Found() })
 		w.sleep(2 * lease)
-		if !founding.Done || !strings.Contains(founding.Refusal, "has a lease") || w.notes[EpochFounded] != 1 {
-			t.Errorf("%+v", founding)
+		if !founding.Done || !strings.Contains(founding.Refusal, "has a lease") {
+			t.Errorf(`founding = %+v, want it done, and refused because a member "has a lease"`, founding)
+		}
+		if w.notes[EpochFounded] != 1 {
+			t.Errorf("%d epochs were founded, want 1", w.notes[EpochFounded])
 		}
 	}
 }
@@ -160,8 +163,11 @@ func TestMemoryOfALargerGroupPreventsAFounding(t *testing.T) {
 	w.partition(rest)
 	w.startAll(9)
 	w.sleep(time.Minute)
-	if w.notes[EpochFounded] != 1 || !holding(rest) {
-		t.Fatal(w.dump())
+	if w.notes[EpochFounded] != 1 {
+		t.Fatalf("%d epochs were founded, want 1:\n%s", w.notes[EpochFounded], w.dump())
+	}
+	if !holding(rest) {
+		t.Fatalf("the larger group has no settled view with all leases:\n%s", w.dump())
 	}
 }
 
@@ -172,7 +178,7 @@ func TestEpochFarAheadIsRefused(t *testing.T) {
 	h := w.start(1)
 	w.sleep(2 * lease)
 	if h.epoch != 0 || w.notes[EpochRefused] == 0 {
-		t.Error(w.dump())
+		t.Errorf("epoch = %d after %d refusals, want 0 after at least one:\n%s", h.epoch, w.notes[EpochRefused], w.dump())
 	}
 	w.says(h, "a day ahead")
 }
@@ -227,8 +233,20 @@ func TestVoterWithAFullDiskIsReplaced(t *testing.T) {
 		h.diskFull = true
 		w.start(7)
 		w.sleep(2 * lease)
-		if !w.whole() || isVoter(h) || len(w.where(isVoter)) != 5 || h.Status().StoreError == "" || w.notes[Lapsed] > 0 {
-			t.Fatal(w.dump())
+		if !w.whole() {
+			t.Fatalf("the group has no settled view with all leases:\n%s", w.dump())
+		}
+		if isVoter(h) {
+			t.Fatalf("the member with the full disk is still a voter:\n%s", w.dump())
+		}
+		if len(w.where(isVoter)) != 5 {
+			t.Fatalf("%d voters, want 5:\n%s", len(w.where(isVoter)), w.dump())
+		}
+		if h.Status().StoreError == "" {
+			t.Fatalf("the member with the full disk reports no StoreError:\n%s", w.dump())
+		}
+		if w.notes[Lapsed] > 0 {
+			t.Fatalf("%d leases have lapsed, want 0:\n%s", w.notes[Lapsed], w.dump())
 		}
 		h.diskFull = false
 		w.within(lease+second, "a write", func() bool { return h.Status().StoreError == "" })
@@ -246,8 +264,14 @@ func TestRestoredFileCostsTheSeat(t *testing.T) {
 	h := w.start(2)
 	disk := h.self.Disk
 	w.sleep(3 * lease)
-	if w.notes[RaftFailed] != 1 || len(w.breaches) != 1 || h.outline.Seated(disk) || !w.whole() {
-		t.Errorf("%v\n%s", w.breaches, w.dump())
+	if w.notes[RaftFailed] != 1 || len(w.breaches) != 1 {
+		t.Errorf("Raft failed %d times, and the breaches are %v; want that one failure only:\n%s", w.notes[RaftFailed], w.breaches, w.dump())
+	}
+	if h.outline.Seated(disk) {
+		t.Errorf("the restored file still has its vote:\n%s", w.dump())
+	}
+	if !w.whole() {
+		t.Errorf("the group has no settled view with all leases:\n%s", w.dump())
 	}
 }
 
@@ -257,7 +281,7 @@ func TestSuspendEndsTheLease(t *testing.T) {
 	w.suspend(h, time.Minute)
 	w.sleep(time.Minute + ms)
 	if w.acts(h, state.Leadership) || w.leaders != 2 {
-		t.Error(w.dump())
+		t.Errorf("the suspended leader still acts: %v, and there were %d leaders; want false, 2:\n%s", w.acts(h, state.Leadership), w.leaders, w.dump())
 	}
 }
 
@@ -315,7 +339,7 @@ func TestCoordinatorWithABadLinkServesThroughOtherVoters(t *testing.T) {
 		w.cuts[[2]string{h.name, plain.name}] = true
 	}
 	if views, lapses := w.changes(func() { w.sleep(9 * lease) }); views > 0 || lapses > 0 {
-		t.Error(w.dump())
+		t.Errorf("%d new views and %d lapsed leases, want none:\n%s", views, lapses, w.dump())
 	}
 	w.kill(w.pick(isFollower, 1)...)
 	if views, lapses := w.changes(func() { w.within(4500*ms, "holders", w.whole) }); views != 1 || lapses > 0 {

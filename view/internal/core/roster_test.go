@@ -83,7 +83,7 @@ func TestRosterKeepsBlueAndGreenFromTwoGroups(t *testing.T) {
 		w.sleep(time.Minute)
 		for _, h := range w.hosts[:n] {
 			if s := h.Status(); len(s.WaitsFor) != n || s.WaitsFor[0] != blue[0].name || s.Epoch != 0 {
-				t.Errorf("%+v", s)
+				t.Errorf("WaitsFor = %q, Epoch = %d; want the %d blue members from %s on, and no epoch", s.WaitsFor, s.Epoch, n, blue[0].name)
 			}
 		}
 		w.kill(blue...)
@@ -129,7 +129,7 @@ func TestFirstViewWaitsIfTheRosterGrowsDuringTheBootstrap(t *testing.T) {
 	w.partition([]*host{w.start(3)})
 	w.sleep(time.Minute)
 	if len(w.views) > 0 {
-		t.Fatal(w.dump())
+		t.Fatalf("%d views, want none while a member of the roster is missing:\n%s", len(w.views), w.dump())
 	}
 	w.heal()
 	w.within(10*second, "holders", w.whole)

@@ -75,7 +75,7 @@ func TestRosterRulesOutASecondGroup(t *testing.T) {
 	}{{nil, 1, true}, {nil, 2, false}, {nil, 0, false}, {new(roster), 1, false}} {
 		c := &Core{node: node{peers: []string{"a", "b"}, roster: tc.roster}, founder: founder{expect: tc.expect}}
 		if got := c.exposed(); (got != "") != tc.exposed {
-			t.Errorf("%+v: %q", tc, got)
+			t.Errorf("roster %v, Expect %d: exposed() = %q, want a text: %v", tc.roster != nil, tc.expect, got, tc.exposed)
 		}
 	}
 }
@@ -124,7 +124,8 @@ func TestRaisedTokenNeedsAViewAndPerhapsNewRules(t *testing.T) {
 		c.processes[0].floor = tc.floor
 		raises := c.addWishes(change, c.processes, tc.maySwitch)
 		if raises != tc.raises || change.Offset != tc.offset || (change.Rules == state.StandbyRules) != (tc.offset > 0) {
-			t.Errorf("%+v: %v, %+v", tc, raises, change)
+			t.Errorf("floor %d, maySwitch %v: raises = %v, Offset = %d, Rules = %v; want %v, %d, and StandbyRules only with an offset",
+				tc.floor, tc.maySwitch, raises, change.Offset, change.Rules, tc.raises, tc.offset)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func TestOneSlowLeaveCostsNoFaultTolerance(t *testing.T) {
 			w.leaveSlowly(w.hosts[seed%n])
 			w.sleep(2 * lease)
 			if count(w.hosts, isVoter) != n {
-				t.Error(w.dump())
+				t.Errorf("%d voters during a slow leave, want %d:\n%s", count(w.hosts, isVoter), n, w.dump())
 			}
 		})
 	}
@@ -74,7 +74,7 @@ func TestStandbyAndOverdueMembersKeepTheirSeats(t *testing.T) {
 			w.step(h, func() { h.SetStandby(true) })
 		}
 		if w.until(drain+3*lease, func() bool { return count(w.hosts, isVoter) < 3 }) {
-			t.Error(w.dump())
+			t.Errorf("stubborn %v: %d voters, want all 3 to keep their votes:\n%s", stubborn, count(w.hosts, isVoter), w.dump())
 		}
 	}
 }

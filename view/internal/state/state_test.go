@@ -31,7 +31,7 @@ func TestLeaderAndWaitAfterAChange(t *testing.T) {
 
 func TestMemberOnStandbyOwnsNoKey(t *testing.T) {
 	if owner := (&State{Members: []*Member{{Standby: true}}}).Owner("key"); owner != nil {
-		t.Errorf("%+v", owner)
+		t.Errorf("owner = %+v, want none when the only member is on standby", owner)
 	}
 }
 
