@@ -38,7 +38,7 @@ func TestAdviceToForgetWorksAfter30Hours(t *testing.T) {
 				t.Errorf("%s: the advice stays:\n%s", mode, out)
 			}
 			if out, _ := c.exec("forget typo"); !strings.Contains(out, "no member has the name") {
-				t.Error(out)
+				t.Errorf(`forget with an unknown name does not say "no member has the name": %s`, out)
 			}
 		})
 	}

@@ -64,7 +64,13 @@ func (c resetConn) Read(b []byte) (int, error) {
 func TestDemoSaysWhyACrashWithResetsIsFoundLate(t *testing.T) {
 	story, err := runDemoOn(t, "", nil, newResetting)
 	text := strings.Join(strings.Fields(story), " ")
-	if err != nil || !strings.Contains(text, "Windows resets") || !strings.Contains(text, "suspicion timeout") || strings.Contains(text, "takes 5s or more") {
-		t.Errorf("%v\n%s", err, story)
+	if err != nil {
+		t.Errorf("the demo failed with %v:\n%s", err, story)
+	}
+	if !strings.Contains(text, "Windows resets") || !strings.Contains(text, "suspicion timeout") {
+		t.Errorf("the demo does not name both Windows resets and the suspicion timeout:\n%s", story)
+	}
+	if strings.Contains(text, "takes 5s or more") {
+		t.Errorf("the demo says \"takes 5s or more\", which does not apply with resets:\n%s", story)
 	}
 }

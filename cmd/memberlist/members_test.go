@@ -53,9 +53,14 @@ func TestMembersFilters(t *testing.T) {
 	} {
 		var out, errOut strings.Builder
 		got := run(strings.Fields("members -agent http://a "+tc.args), streams{out: &out, err: &errOut, transport: members})
-		if got != tc.status || strings.Join(strings.Fields(out.String()), " ") != tc.out ||
-			!strings.Contains(errOut.String(), tc.errText) || tc.errText == "" && errOut.Len() > 0 {
-			t.Errorf("%+v: got status %d, %q, %q", tc, got, &out, &errOut)
+		if got != tc.status {
+			t.Errorf("members %s: exit status %d, want %d", tc.args, got, tc.status)
+		}
+		if strings.Join(strings.Fields(out.String()), " ") != tc.out {
+			t.Errorf("members %s: output = %q, want %q apart from spacing", tc.args, &out, tc.out)
+		}
+		if !strings.Contains(errOut.String(), tc.errText) || tc.errText == "" && errOut.Len() > 0 {
+			t.Errorf("members %s: standard error = %q, want %q in it (nothing if that is empty)", tc.args, &errOut, tc.errText)
 		}
 	}
 }
@@ -76,6 +81,6 @@ func TestMembersShowsTheLossOfAHiddenMember(t *testing.T) {
 	c := &client{streams: streams{out: &out}}
 	c.printMembers([]status.Member{{Name: "n4", State: "failed", Loss: 0.91}}, nil)
 	if !strings.Contains(out.String(), "91%") {
-		t.Error(out.String())
+		t.Errorf("the member list lacks the loss of 91%%:\n%s", out.String())
 	}
 }

@@ -31,7 +31,7 @@ func TestFailedMembersAreCountedUntilTheyAreForgotten(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		for _, line := range []string{"info", "keys", "keys -agent http://b1"} {
 			if out := c.check(line, exitOK); strings.Contains(out, "failed") {
-				t.Errorf("%s:\n%s", line, out)
+				t.Errorf("%s still mentions a failed member after forget:\n%s", line, out)
 			}
 		}
 	})
@@ -42,7 +42,7 @@ func TestKeysSaysHowToGiveAFile(t *testing.T) {
 		os.WriteFile("new.key", []byte(testKeys[1]), 0o600)
 		c.check("keys install new.key", exitUsage, "keys install - < new.key")
 		if out := c.check("keys use secret123", exitUsage, "keys use - < FILE"); strings.Contains(out, "secret123") {
-			t.Error(out)
+			t.Errorf("the output reveals the key secret123:\n%s", out)
 		}
 	})
 }

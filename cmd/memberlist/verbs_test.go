@@ -342,6 +342,6 @@ func TestResultOfAQueryNamesSilentMembers(t *testing.T) {
 	c := client{streams: streams{out: &out}}
 	c.printResult(agent.Line{Missing: []string{"a", "b"}, Acked: []string{"b"}})
 	if !strings.Contains(out.String(), "missing: a\nb got the query") {
-		t.Error(&out)
+		t.Errorf("output = %q, want a as missing, and b as having got the query", &out)
 	}
 }

@@ -36,6 +36,6 @@ func TestChangesNameMembersOnStandby(t *testing.T) {
 	c := client{streams: streams{out: &out}}
 	c.printChanges(viewstatus.Status{Changes: []viewstatus.Change{{Standby: []string{"a"}, Active: []string{"b"}}}})
 	if !strings.Contains(out.String(), "; a on standby; b active") {
-		t.Error(&out)
+		t.Errorf(`output = %q, want "; a on standby; b active" in it`, &out)
 	}
 }

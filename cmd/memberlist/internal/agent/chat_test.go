@@ -35,7 +35,7 @@ func TestPlainAgentPrintsForeignMessagesOnlyIfAsked(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 			if screen := a.text(); strings.Contains(screen, `message   "foreign"`) != want {
-				t.Errorf("%s:\n%s", flags, screen)
+				t.Errorf("%s: prints the foreign message: %v, want %v:\n%s", flags, !want, want, screen)
 			}
 		})
 	}
@@ -102,6 +102,6 @@ func TestLineIsRefusedWhileTheBacklogIsFull(t *testing.T) {
 
 func TestOtherProgramsMessagesAreNoChat(t *testing.T) {
 	if m, ok := parseChat(append(make([]byte, len(chatMessage{}.id)), "\x01ahello"...)); ok {
-		t.Errorf("%+v", m)
+		t.Errorf("another program's message was parsed as the chat message %+v, want it refused", m)
 	}
 }

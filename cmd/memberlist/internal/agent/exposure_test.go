@@ -89,7 +89,7 @@ func TestWhichSettingsGetAWarning(t *testing.T) {
 		got := ""
 		o.warnOfMistakes(func(text string, _ ...any) { got += text }, "")
 		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
-			t.Errorf("%+v: %q", tt, got)
+			t.Errorf("%s with mode %v: warnings = %q, want %q in them (none if that is empty)", tt.settings, tt.mode, got, tt.want)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func TestUnsavedTagsAreAProblemUntilTheyAreSaved(t *testing.T) {
 			a.tags.path = path
 			a.tags.save(Tags{"role": "web"})
 			if got := layer.Of(a.list).Problems.IsRaised(problem.Storage); got != (path != "tags") {
-				t.Errorf("%s: %v", path, a.list.Status())
+				t.Errorf("after saving to %s: storage problem = %v, want %v; status: %v", path, got, !got, a.list.Status())
 			}
 		}
 	})

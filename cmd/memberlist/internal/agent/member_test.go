@@ -31,7 +31,7 @@ func TestConflictIsRepeatedOnlyAfterAPause(t *testing.T) {
 func TestAdviceForAPortThatCannotBeBound(t *testing.T) {
 	for err, want := range map[error]string{syscall.EMFILE: "raise the limit", syscall.EADDRINUSE: "a port of its own"} {
 		if got := bindError(err); !strings.Contains(got.Error(), want) {
-			t.Error(got)
+			t.Errorf("bindError(%v) = %q, want the advice %q", err, got, want)
 		}
 	}
 }
@@ -55,7 +55,7 @@ func TestConsulMembersAreSorted(t *testing.T) {
 			names += m.Name
 		}
 		if names != "abcde" {
-			t.Error(names)
+			t.Errorf("members in the order %q, want abcde", names)
 		}
 	})
 }
@@ -64,7 +64,7 @@ func TestStartLineNamesTheProtection(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		_, started, _ := strings.Cut(open("a", "").text(), "started")
 		if line, _, _ := strings.Cut(started, "\n"); !strings.Contains(line, "encryption off") {
-			t.Errorf("%q", line)
+			t.Errorf(`the start line is %q, want "encryption off" in it`, line)
 		}
 	})
 }

@@ -106,8 +106,17 @@ func TestAgentDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.BindAddr != "0.0.0.0" || c.BindPort != 7946 || c.AdvertiseAddr != "" || c.ProbeInterval != time.Second || c.EncryptionEnabled() {
-		t.Errorf("defaults: %+v", c)
+	if c.BindAddr != "0.0.0.0" || c.BindPort != 7946 {
+		t.Errorf("default bind address = %q, port %d; want 0.0.0.0, 7946", c.BindAddr, c.BindPort)
+	}
+	if c.AdvertiseAddr != "" {
+		t.Errorf("default AdvertiseAddr = %q, want none", c.AdvertiseAddr)
+	}
+	if c.ProbeInterval != time.Second {
+		t.Errorf("default ProbeInterval = %v, want 1s", c.ProbeInterval)
+	}
+	if c.EncryptionEnabled() {
+		t.Error("encryption is on by default, want off")
 	}
 	if host, err := os.Hostname(); err == nil && c.Name != host {
 		t.Errorf("name %q, want the host's, %q", c.Name, host)

@@ -57,6 +57,6 @@ func TestKeysOfOtherMembersAreSorted(t *testing.T) {
 	}
 	all.addOthers(listed)
 	if len(all.Keys) != 12 || !slices.IsSortedFunc(all.Keys, func(a, b KeyCount) int { return cmp.Compare(a.ID, b.ID) }) {
-		t.Errorf("%+v", all.Keys)
+		t.Errorf("keys = %+v, want 12 sorted by ID", all.Keys)
 	}
 }

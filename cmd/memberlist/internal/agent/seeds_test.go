@@ -30,8 +30,11 @@ func TestReloadTakesNewSeeds(t *testing.T) {
 				writeIn(t, ".", "c.json", `{"retry_join": ["`+firstAgent+`"]}`)
 				b.hangUp <- syscall.SIGHUP
 				time.Sleep(15 * time.Second) // the attempt at the wrong address may take TCPTimeout
-				if b.list.NumMembers() != 2 || strings.Contains(b.text(), "takes a restart") {
-					t.Fatal(b.text())
+				if b.list.NumMembers() != 2 {
+					t.Fatalf("%d members after the reload, want 2:\n%s", b.list.NumMembers(), b.text())
+				}
+				if strings.Contains(b.text(), "takes a restart") {
+					t.Fatalf("the agent asks for a restart, though a reload takes new seeds:\n%s", b.text())
 				}
 				nonMember := open("c", "")
 				time.Sleep(5 * time.Minute)
@@ -62,7 +65,7 @@ func TestSerfAgentAmongItsOwnSeedsKeepsJoining(t *testing.T) {
 		a := open("a", "-retry-max 1 -retry-join "+firstAgent+" -retry-join 10.0.0.2:7946")
 		time.Sleep(3 * time.Minute)
 		if s := a.list.Status(); !strings.Contains(s.ProblemLines, "join-failed: failed to join 10.0.0.2") {
-			t.Error(s)
+			t.Errorf("status = %v, want the problem join-failed for 10.0.0.2", s)
 		}
 		open("b", "")
 		time.Sleep(40 * time.Second)
@@ -85,7 +88,7 @@ func TestUnreadableSeedsAreAProblemOnlyWhileTheAgentIsAlone(t *testing.T) {
 		open("b", "-join "+firstAgent)
 		time.Sleep(30 * time.Second)
 		if s := a.list.Status(); strings.Contains(s.ProblemLines, "-join gives no address") {
-			t.Error(s)
+			t.Errorf("status = %v, want the problem with -join to end once a member has joined", s)
 		}
 	})
 }

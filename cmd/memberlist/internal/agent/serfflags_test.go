@@ -161,8 +161,17 @@ func TestConfigFileMergesAsSerfDoes(t *testing.T) {
 		for _, text := range o.on.texts {
 			order += text[len(text)-1:]
 		}
-		if o.name != "a" || o.tags["role"] != "web" || order != "123" || len(o.join) != 2 || !o.serf.conf.RejoinAfterLeave || o.serf.protocol != 4 {
-			t.Errorf("name %s, tags %v, handlers %s, join %v, %+v", o.name, o.tags, order, o.join, o.serf)
+		if o.name != "a" || o.tags["role"] != "web" {
+			t.Errorf("asSerf %v: name = %q, role = %q; want a, web", asSerf, o.name, o.tags["role"])
+		}
+		if order != "123" {
+			t.Errorf("asSerf %v: handlers in the order %s, want 123", asSerf, order)
+		}
+		if len(o.join) != 2 {
+			t.Errorf("asSerf %v: addresses to join = %v, want 2", asSerf, o.join)
+		}
+		if !o.serf.conf.RejoinAfterLeave || o.serf.protocol != 4 {
+			t.Errorf("asSerf %v: RejoinAfterLeave = %v, protocol = %d; want true, 4", asSerf, o.serf.conf.RejoinAfterLeave, o.serf.protocol)
 		}
 	}
 }

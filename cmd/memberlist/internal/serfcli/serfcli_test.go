@@ -124,8 +124,14 @@ func TestOutputAndStatus(t *testing.T) {
 		var out, errOut strings.Builder
 		status := Run(strings.Fields(tc.line), &out, &errOut, nil)
 		start, open := strings.CutSuffix(tc.want, "...")
-		if status != tc.status || errOut.Len() > 0 || !strings.HasPrefix(out.String(), start) || !open && out.String() != tc.want {
-			t.Errorf("%s: status %d, want %d; standard error %q\n got %q\nwant %q", tc.line, status, tc.status, &errOut, &out, tc.want)
+		if status != tc.status {
+			t.Errorf("%s: exit status %d, want %d", tc.line, status, tc.status)
+		}
+		if errOut.Len() > 0 {
+			t.Errorf("%s: standard error = %q, want none", tc.line, &errOut)
+		}
+		if !strings.HasPrefix(out.String(), start) || !open && out.String() != tc.want {
+			t.Errorf("%s: output:\n got %q\nwant %q", tc.line, &out, tc.want)
 		}
 	}
 }
@@ -144,7 +150,7 @@ func TestHelpKeepsTheKeySecret(t *testing.T) {
 	var out strings.Builder
 	Run([]string{"members", "-h"}, &out, &out, nil)
 	if !strings.Contains(out.String(), "-rpc-auth") || strings.Contains(out.String(), "sesame") {
-		t.Error(&out)
+		t.Errorf("the help must name -rpc-auth and hide its value, sesame:\n%s", &out)
 	}
 }
 

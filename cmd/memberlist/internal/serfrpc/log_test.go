@@ -25,7 +25,7 @@ func TestOnlyAnAbnormalEndOfAConnectionIsLogged(t *testing.T) {
 			}[end])
 			s.serveConn(ctx, far)
 			if strings.Contains(lines.String(), "disconnected") != (end == "garbage") {
-				t.Errorf("%s: %q", end, &lines)
+				t.Errorf(`end by %s: log = %q, want "disconnected" only after garbage`, end, &lines)
 			}
 		})
 	}
@@ -39,6 +39,6 @@ func TestSlowClientIsLoggedOnce(t *testing.T) {
 		s.Publish(serf.UserEvent{})
 	}
 	if strings.Count(lines.String(), "too slow") != 1 {
-		t.Error(&lines)
+		t.Errorf(`log = %q, want "too slow" once`, &lines)
 	}
 }
