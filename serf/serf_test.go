@@ -204,6 +204,6 @@ func TestLamportClockDoesNotWrap(t *testing.T) {
 	var clock LamportClock
 	clock.Witness(math.MaxUint64)
 	if clock.Increment() != math.MaxUint64 {
-		t.Error(clock.Time())
+		t.Errorf("the clock is at %d after Increment, want it to stay at MaxUint64", clock.Time())
 	}
 }

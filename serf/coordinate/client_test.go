@@ -59,9 +59,20 @@ func TestHostilePeerMovesANodeWithinBounds(t *testing.T) {
 		other.Vec[random.IntN(8)] += value()
 		c.Update("liar", other, rtts[random.IntN(len(rtts))])
 		after := c.GetCoordinate()
-		if !after.plausible() || after.euclidean(before) > 0.026 || after.Height > before.Height+0.026 ||
-			math.Abs(after.Adjustment) > 0.051 || after.DistanceTo(other) < 0 {
-			t.Fatalf("%v moves %v to %v", other, before, after)
+		if !after.plausible() {
+			t.Fatalf("%v moves %v to %v: the result is not plausible", other, before, after)
+		}
+		if after.euclidean(before) > 0.026 {
+			t.Fatalf("%v moves %v to %v: a step of %v, want at most 0.026", other, before, after, after.euclidean(before))
+		}
+		if after.Height > before.Height+0.026 {
+			t.Fatalf("%v moves %v to %v: the height grows by %v, want at most 0.026", other, before, after, after.Height-before.Height)
+		}
+		if math.Abs(after.Adjustment) > 0.051 {
+			t.Fatalf("%v moves %v to %v: an adjustment of %v, want at most 0.051 either way", other, before, after, after.Adjustment)
+		}
+		if after.DistanceTo(other) < 0 {
+			t.Fatalf("%v moves %v to %v: a distance of %v, want 0 or more", other, before, after, after.DistanceTo(other))
 		}
 	}
 }

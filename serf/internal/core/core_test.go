@@ -148,7 +148,7 @@ func FuzzSerfCore(f *testing.F) {
 		}
 		g := &s.gossip
 		if shown := s.show(); strings.Contains(shown, "leaving") || s.backlog.bytes+s.backlog.changes+len(g.intentOf)+g.intents.unsent+g.events.unsent != 0 {
-			t.Errorf("%s%+v\n%+v", shown, s.backlog, g)
+			t.Errorf("at the end, want no member leaving and nothing queued:\n%sbacklog: %+v\ngossip: %+v", shown, s.backlog, g)
 		}
 	})
 }
@@ -162,9 +162,20 @@ func TestThrowAwayNamesAreBoundedBehindASlowProgram(t *testing.T) {
 		s.do("leave-intent", fmt.Sprint("unknown", i), 1)
 		s.Take()
 	}
-	if b := &s.backlog; len(s.gone) != maxGone || s.gone[0].Name != fmt.Sprint(20_000-maxGone) || len(s.early) != maxEarlyIntents ||
-		len(b.events) != maxBacklogChanges || len(b.heldChanges) > 2*maxGone+1 {
-		t.Errorf("%d gone, %d intents, %d events, %d held", len(s.gone), len(s.early), len(b.events), len(b.heldChanges))
+	b := &s.backlog
+	if len(s.gone) != maxGone {
+		t.Errorf("%d departed members are kept, want %d", len(s.gone), maxGone)
+	} else if s.gone[0].Name != fmt.Sprint(20_000-maxGone) {
+		t.Errorf("the oldest departed member is %s, want %d", s.gone[0].Name, 20_000-maxGone)
+	}
+	if len(s.early) != maxEarlyIntents {
+		t.Errorf("%d early intents are kept, want %d", len(s.early), maxEarlyIntents)
+	}
+	if len(b.events) != maxBacklogChanges {
+		t.Errorf("%d events wait, want %d", len(b.events), maxBacklogChanges)
+	}
+	if len(b.heldChanges) > 2*maxGone+1 {
+		t.Errorf("%d changes are held, want at most %d", len(b.heldChanges), 2*maxGone+1)
 	}
 	members := 1
 	for s.HasEvent() {
@@ -186,7 +197,7 @@ func TestWaitForADroppedBroadcastFails(t *testing.T) {
 		s.do("leave-intent", fmt.Sprint("unknown", i), 1)
 	}
 	if got := s.Take().Completed; !slices.Equal(got, []Completion{{ticket, false}}) {
-		t.Error(got)
+		t.Errorf("completed = %v, want ticket %v as failed", got, ticket)
 	}
 }
 
@@ -223,7 +234,7 @@ func TestRefutationIsNoEvent(t *testing.T) {
 	s.show()
 	s.HandleUpdate(s.now, &Node{Name: "a", Addr: net.IP{10, 0, 0, 1}, Port: 7946})
 	if shown := s.show(); strings.Contains(shown, "event") {
-		t.Error(shown)
+		t.Errorf("an update that changes nothing caused an event:\n%s", shown)
 	}
 }
 

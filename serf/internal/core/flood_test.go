@@ -60,7 +60,7 @@ func TestSenderIsToldBeyondTheStatedRate(t *testing.T) {
 		t.Errorf("beyond it, %d events were taken, want about %d", taken, most)
 	}
 	if drops := s.Take().Drops; len(drops) > 0 {
-		t.Error(drops)
+		t.Errorf("drops = %+v, want none, because the sender gets an error instead", drops)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestLaneThatStandsStillCountsItsLosses(t *testing.T) {
 	s := among(100)
 	s.send(1000, 5*time.Second, transmit.Lanes-1)
 	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Reason != QueueFull || drops[0].Count != 5000-s.p.MaxQueueDepth {
-		t.Error(drops)
+		t.Errorf("drops = %+v, want one of %d events for QueueFull", drops, 5000-s.p.MaxQueueDepth)
 	}
 }
 
@@ -77,7 +77,7 @@ func TestLaneThatStandsStillEndsAfterTheFlood(t *testing.T) {
 	s.send(1000, time.Second, transmit.Lanes-1)
 	s.do("wait", "", 120)
 	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Count != 1000 || s.Backlog().Lanes != [transmit.Lanes]int{} {
-		t.Error(drops, s.Backlog())
+		t.Errorf("drops = %+v, backlog = %+v; want one drop of 1000 events, and empty lanes", drops, s.Backlog())
 	}
 }
 
@@ -102,7 +102,7 @@ func TestEventsThatCanNoLongerComeAreCounted(t *testing.T) {
 	}
 	s.do("wait", "", 600)
 	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Reason != Missed || drops[0].Count != 7 {
-		t.Error(drops)
+		t.Errorf("drops = %+v, want one of 7 events for Missed", drops)
 	}
 }
 

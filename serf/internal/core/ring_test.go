@@ -63,7 +63,7 @@ func TestRingTakesEventsWhileItsMemberIsSilent(t *testing.T) {
 	for len(s.Broadcasts(s.now, messageOverhead, s.p.PacketSize)) > 0 { // the rounds reach nobody
 	}
 	if got := fmt.Sprint(s.ringPacket(2)); got != "[b]" {
-		t.Error(got)
+		t.Errorf("events in the packet = %s, want [b]", got)
 	}
 }
 
@@ -82,8 +82,11 @@ func TestRingCountsWhatItGivesUp(t *testing.T) {
 		t.Errorf("%d packets and %d events are kept", len(f.ring.packets), len(f.lanes[transmit.Ring]))
 	}
 	s.do("wait", "", 180)
-	if drops := s.Take().Drops; len(drops) == 0 || drops[0].Reason != QueueFull || drops[0].Count != events || s.Backlog() != (transmit.Backlog{Empty: true}) {
-		t.Error(drops, s.Backlog())
+	if drops := s.Take().Drops; len(drops) == 0 || drops[0].Reason != QueueFull || drops[0].Count != events {
+		t.Errorf("drops = %+v, want first one of %d events for QueueFull", drops, events)
+	}
+	if s.Backlog() != (transmit.Backlog{Empty: true}) {
+		t.Errorf("backlog = %+v, want it empty", s.Backlog())
 	}
 }
 

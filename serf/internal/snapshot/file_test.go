@@ -88,7 +88,7 @@ func TestNameCannotForgeLines(t *testing.T) {
 	}
 	flush(t, f)
 	if len(f.State().Alive) != 1 {
-		t.Error(f.State())
+		t.Errorf("state = %+v, want only a alive", f.State())
 	}
 }
 

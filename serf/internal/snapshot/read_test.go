@@ -54,6 +54,6 @@ func TestMemberIsEitherAliveOrFailedOnce(t *testing.T) {
 	failed := keyFailed + ": a 10.0.0.1:1\n"
 	s := open(t, keyAlive+": a 10.0.0.1:1\n"+strings.Repeat(failed, maxFailed+1)+"\x00"+keyAlive+": b 10.0.0.2:1\n", false).State()
 	if len(s.Alive) != 1 || s.Alive["b"] == "" || s.Failed["a"] == "" {
-		t.Errorf("%+v", s)
+		t.Errorf("state = %+v, want only b alive, and a failed", s)
 	}
 }
