@@ -129,7 +129,7 @@ func TestRoomForgetsAHostWithItsLastGuest(t *testing.T) {
 	r.add(g)
 	r.remove(g)
 	if len(r.byHost) > 0 {
-		t.Error(r.byHost)
+		t.Errorf("connections by host = %v, want no entry after the last has ended", r.byHost)
 	}
 }
 

@@ -157,7 +157,7 @@ func TestOnlyARemoteAlertAboutTheCertificateBlamesIt(t *testing.T) {
 	} {
 		op, alert, _ := strings.Cut(text, ": ")
 		if got := HandshakeError(&net.OpError{Op: op, Err: errors.New(alert)}); !errors.Is(got, want) {
-			t.Errorf("%s: %v", text, got)
+			t.Errorf("HandshakeError(%s) = %v, want %v", text, got, want)
 		}
 	}
 }

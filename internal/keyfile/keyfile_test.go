@@ -32,8 +32,10 @@ func TestReadKeyFile(t *testing.T) {
 	} {
 		write(text)
 		keys, err := Read(path)
-		if err != nil || len(keys) != 2 || hex.EncodeToString(keys[0]) != b || hex.EncodeToString(keys[1]) != a {
-			t.Errorf("key file %q: got %x, %v", text, keys, err)
+		if err != nil {
+			t.Errorf("key file %q: %v", text, err)
+		} else if len(keys) != 2 || hex.EncodeToString(keys[0]) != b || hex.EncodeToString(keys[1]) != a {
+			t.Errorf("key file %q: keys = %x, want [%s %s]", text, keys, b, a)
 		}
 	}
 
@@ -79,8 +81,10 @@ func TestKeysThatLookLikeSomethingElse(t *testing.T) {
 		}
 		keys, err := Read(path)
 		asSerf, errSerf := ReadAsSerf(path)
-		if err != nil || errSerf != nil || len(keys[0]) != test.size || len(asSerf[0]) != test.asSerf {
-			t.Errorf("%s: got %x, %v, and as Serf %x, %v", test.text, keys, err, asSerf, errSerf)
+		if err != nil || errSerf != nil {
+			t.Errorf("key file %q: Read: %v; ReadAsSerf: %v; want no errors", test.text, err, errSerf)
+		} else if len(keys[0]) != test.size || len(asSerf[0]) != test.asSerf {
+			t.Errorf("key file %q: a key of %d bytes, and of %d as Serf; want %d, %d", test.text, len(keys[0]), len(asSerf[0]), test.size, test.asSerf)
 		}
 	}
 }

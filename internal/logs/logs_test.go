@@ -53,7 +53,7 @@ func TestLoggerKeepsPrefixAndFlags(t *testing.T) {
 	l := New(nil, log.New(&w, "mine ", log.Lshortfile|log.Lmsgprefix), nil)
 	l.Write(Deaf)
 	if got := w.String(); !strings.HasPrefix(got, "logs.go:") || !strings.Contains(got, ": mine [WARN] memberlist: No member") {
-		t.Errorf("%q", got)
+		t.Errorf(`line = %q, want the file logs.go, then the logger's prefix "mine ", then the warning`, got)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestLogLineIsBounded(t *testing.T) {
 	w.Reset()
 	l.Write(SelfRefused, strings.Repeat("x", valueMax+7))
 	if want := strings.Repeat("x", valueMax) + "... (7 bytes more)\n"; !strings.HasSuffix(w.String(), ": "+want) {
-		t.Errorf("%q", w.String())
+		t.Errorf(`line = %q, want it cut after %d bytes, with "... (7 bytes more)"`, w.String(), valueMax)
 	}
 }
 

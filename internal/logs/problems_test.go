@@ -18,7 +18,7 @@ func TestRecurringFaultOfALayerIsAProblemEvenWithoutALog(t *testing.T) {
 			layer.Write(SerfSnapshotFailed, "snap", "disk\nfull")
 			time.Sleep(30 * time.Second)
 			if got := node.Update(nil); len(got) != 1 || got[0].Kind != problem.Storage || strings.Count(got[0].Text, `disk\nfull`) != 1 {
-				t.Fatal(got)
+				t.Fatalf("problems = %v, want one storage problem that quotes the error once, with its newline escaped", got)
 			}
 		}
 		time.Sleep(30 * time.Second)

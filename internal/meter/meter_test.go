@@ -81,8 +81,12 @@ func TestTimersReportMilliseconds(t *testing.T) {
 		name string
 		ms   float64
 	}{{"memberlist.probeNode", 1500}, {"memberlist.gossip", 2000}, {"memberlist.pushPullNode", 3000}} {
-		if _, err := fmt.Sscanf(s.Lines()[i], "sample %s %g", &name, &ms); err != nil || name != want.name || ms < want.ms || ms > want.ms+1000 {
-			t.Errorf("got %q, want %v", s.Lines()[i], want)
+		if _, err := fmt.Sscanf(s.Lines()[i], "sample %s %g", &name, &ms); err != nil {
+			t.Errorf("cannot parse %q as a sample: %v", s.Lines()[i], err)
+		} else if name != want.name {
+			t.Errorf("sample %d is named %s, want %s", i, name, want.name)
+		} else if ms < want.ms || ms > want.ms+1000 {
+			t.Errorf("%s = %v ms, want %v to %v", name, ms, want.ms, want.ms+1000)
 		}
 	}
 }

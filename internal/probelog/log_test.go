@@ -58,8 +58,16 @@ func TestAnswers(t *testing.T) {
 		r, _ := DecodeRequest(tt.Encode())
 		sent := l.Answer(now, r, room)
 		a, err := DecodeAnswer(r.Kind, sent.Encode())
-		if err != nil || !slices.Equal(values(a), tt.want) || a.More != tt.more || a.More && a.Next != l.Next()-8 || a.Reach != 12*time.Second {
-			t.Errorf("%+v: %+v, %v", tt, a, err)
+		if err != nil {
+			t.Errorf("request %+v: cannot decode the answer: %v", tt.Request, err)
+		} else if !slices.Equal(values(a), tt.want) {
+			t.Errorf("request %+v: values = %v, want %v", tt.Request, values(a), tt.want)
+		} else if a.More != tt.more {
+			t.Errorf("request %+v: More = %v, want %v", tt.Request, a.More, tt.more)
+		} else if a.More && a.Next != l.Next()-8 {
+			t.Errorf("request %+v: Next = %d, want %d", tt.Request, a.Next, l.Next()-8)
+		} else if a.Reach != 12*time.Second {
+			t.Errorf("request %+v: Reach = %v, want 12s", tt.Request, a.Reach)
 		}
 	}
 }
@@ -69,8 +77,12 @@ func TestAgesSurviveALongSilence(t *testing.T) {
 	now = now.Add(5 * time.Hour)
 	l.Add(now, NewRecord("a", None, 0, 3))
 	e := l.Answer(now, Request{Kind: Tail, MaxAge: 6 * time.Hour}, 100).Entries
-	if len(e) != 2 || e[0].Age != 5*time.Hour || e[1].Age != 0 || e[1].Health() != 3 {
-		t.Errorf("%+v", e)
+	if len(e) != 2 {
+		t.Errorf("entries = %+v, want 2", e)
+	} else if e[0].Age != 5*time.Hour || e[1].Age != 0 {
+		t.Errorf("ages = %v, %v; want 5h, 0s", e[0].Age, e[1].Age)
+	} else if e[1].Health() != 3 {
+		t.Errorf("health of the new entry = %d, want 3", e[1].Health())
 	}
 }
 
@@ -78,8 +90,11 @@ func TestRowNeedsTheSameRoster(t *testing.T) {
 	l, now := filled(10, 4)
 	roster := []uint32{Hash("a"), Hash("c"), Hash("b")} // sorted
 	r := Request{Kind: Row, Key: Digest(roster), MaxAge: time.Hour}
-	if got := l.Row(now, r, roster); !slices.Equal(got, []byte{2, NoCode, 3}) || l.Row(now, r, roster[1:]) != nil {
-		t.Error(got)
+	if got := l.Row(now, r, roster); !slices.Equal(got, []byte{2, NoCode, 3}) {
+		t.Errorf("row = %v, want %v", got, []byte{2, NoCode, 3})
+	}
+	if got := l.Row(now, r, roster[1:]); got != nil {
+		t.Errorf("row for another roster = %v, want nil", got)
 	}
 }
 

@@ -17,8 +17,11 @@ import (
 func TestEveryReasonIsExplained(t *testing.T) {
 	seen := map[string]bool{}
 	for _, r := range reason.All() {
-		if r.String() == "" || r.Meaning() == "" || r.Advice() == "" || seen[r.String()] {
-			t.Errorf("reason %d: %q, %q, %q", r, r, r.Meaning(), r.Advice())
+		if r.String() == "" || r.Meaning() == "" || r.Advice() == "" {
+			t.Errorf("reason %d has the name %q, meaning %q and advice %q; want all three", r, r.String(), r.Meaning(), r.Advice())
+		}
+		if seen[r.String()] {
+			t.Errorf("reason %d repeats the name %q", r, r)
 		}
 		seen[r.String()] = true
 	}

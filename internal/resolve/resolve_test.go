@@ -62,8 +62,11 @@ func TestJoinAddressSyntax(t *testing.T) {
 		{in: "[::1]80", err: "unexpected text after ] in address"},
 	} {
 		name, host, port, err := split(test.in, 7946)
-		if name != test.name || host != test.host || port != test.port || err != nil && err.Error() != test.err || err == nil && test.err != "" {
-			t.Errorf("%q: got %q %q %d %q", test.in, name, host, port, err)
+		if name != test.name || host != test.host || port != test.port {
+			t.Errorf("split(%q) = %q, %q, %d; want %q, %q, %d", test.in, name, host, port, test.name, test.host, test.port)
+		}
+		if err != nil && err.Error() != test.err || err == nil && test.err != "" {
+			t.Errorf("split(%q): error %v, want %q", test.in, err, test.err)
 		}
 	}
 }
@@ -236,11 +239,11 @@ func TestNamesWithADotAreAskedOverTCPFirst(t *testing.T) {
 		for _, e := range got {
 			found[e.Addr()] = true
 			if strings.HasPrefix(in, "n/") != (e.Port() == 80) {
-				t.Errorf("%s: %v", in, e)
+				t.Errorf("%s resolves to %v, want port 80 exactly if the input names it", in, e)
 			}
 		}
 		if len(got) != 3 || !found[netip.MustParseAddr("10.0.0.1")] || !found[netip.MustParseAddr("10.0.0.2")] || !found[netip.MustParseAddr("fd00::1")] {
-			t.Errorf("%s: got %v", in, got)
+			t.Errorf("%s resolves to %v, want 10.0.0.1, 10.0.0.2 and fd00::1", in, got)
 		}
 	}
 }
@@ -255,8 +258,14 @@ func TestWithoutAnAnswerOverTCPTheSystemIsAsked(t *testing.T) {
 			return []netip.Addr{netip.MustParseAddr("10.0.0.9")}, nil
 		})
 		_, got, err := r.Resolve(t.Context(), "seed.swimguard.test")
-		if err != nil || asked != "seed.swimguard.test" || len(got) != 1 || got[0].String() != "10.0.0.9:7946" {
-			t.Errorf("%s: got %v, %v, asked for %q", path, got, err, asked)
+		if err != nil {
+			t.Errorf("%s: %v", path, err)
+		}
+		if asked != "seed.swimguard.test" {
+			t.Errorf("%s: the system was asked for %q, want seed.swimguard.test", path, asked)
+		}
+		if len(got) != 1 || got[0].String() != "10.0.0.9:7946" {
+			t.Errorf("%s: addresses = %v, want [10.0.0.9:7946]", path, got)
 		}
 	}
 }

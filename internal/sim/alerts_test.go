@@ -67,7 +67,7 @@ func TestMapAlerts(t *testing.T) {
 			got += map[bool]string{false: "+", true: "-"}[a.Recovered] + a.Text + "\n"
 		}
 		if !regexp.MustCompile(`^` + tt.want + `\n$`).MatchString(got) {
-			t.Errorf("%s:\n%s", name, got)
+			t.Errorf("%s: the alerts are\n%swant a match for\n%s", name, got, tt.want)
 		}
 	}
 }
@@ -78,6 +78,6 @@ func TestMapCallsNoDistantHostSlow(t *testing.T) {
 	m.collect(5 * time.Second)
 	m.Run(10 * time.Minute)
 	if len(m.alerts) > 0 {
-		t.Error(m.alerts)
+		t.Errorf("alerts = %v, want none for a host that was always distant", m.alerts)
 	}
 }

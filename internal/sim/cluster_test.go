@@ -77,7 +77,7 @@ func TestSimSpeed(t *testing.T) {
 		t.Logf("%d nodes for %v: %.2f s of processor time, %.2f s by the clock; %d events (%.0f/s), %d messages (%.0f/s)",
 			tt.nodes, tt.lasts, cpu.Seconds(), took.Seconds(), events, float64(events)/cpu.Seconds(), messages, float64(messages)/cpu.Seconds())
 		if d := c.Disagreement(); d != "" {
-			t.Error(d)
+			t.Errorf("the members disagree at the end: %s", d)
 		}
 		if !*speedFlag || runtime.GOOS == "windows" {
 			continue // other load doubles the CPU time, and on Windows that is the wall time
@@ -158,7 +158,7 @@ func TestSimCheckerNoticesWrongViews(t *testing.T) {
 			c := New(Options{Nodes: 3, Seed: 1, Link: LocalLink, Warm: true})
 			c.Run(time.Second)
 			if d := c.Disagreement(); d != "" {
-				t.Fatal(d)
+				t.Fatalf("the members disagree before the fault: %s", d)
 			}
 			tt.do(c, c.Nodes[0])
 			if d := c.Disagreement(); !strings.Contains(d, tt.want) {

@@ -183,7 +183,7 @@ func TestMemberAtTheLimitReturnsAtOnce(t *testing.T) {
 	c.Run(time.Second)
 	c.crashLoop(c.Nodes[2], 1)
 	if c.Disagreement() != "" {
-		t.Error(c.Disagreement())
+		t.Errorf("the members disagree after the restart: %s", c.Disagreement())
 	}
 }
 

@@ -167,8 +167,11 @@ func TestMapShowsKnownDelays(t *testing.T) {
 			}
 		}
 		t.Logf("%+v: the worst cell is %.1f %% off", tt, 100*worst)
-		if worst > 0.06 || len(x.Places) != tt.nodes {
-			t.Fail()
+		if worst > 0.06 {
+			t.Errorf("%+v: the worst cell is %.1f %% off, want at most 6 %%", tt, 100*worst)
+		}
+		if len(x.Places) != tt.nodes {
+			t.Errorf("%+v: the map has %d places, want %d", tt, len(x.Places), tt.nodes)
 		}
 	}
 }
@@ -218,7 +221,7 @@ func TestMapNamesTheFault(t *testing.T) {
 			}
 			t.Logf("right of %d, every 10 s: %v; %d alerts", seeds, right, alerts)
 			if right[5] < seeds-seeds/40 {
-				t.Fail()
+				t.Errorf("after a minute, %d of %d runs find %q, want at least %d", right[5], seeds, tt.want, seeds-seeds/40)
 			}
 		})
 	}
@@ -233,8 +236,15 @@ func TestMapOfAHealthyClusterHasNoFinding(t *testing.T) {
 			t.Errorf("%d members, after %v: %+v", size[0], m.Net.Now(), m.links.Findings())
 		}
 		all := m.links.Series(linkmap.Place{}, linkmap.Place{}, epoch, m.time(), 2)
-		if c := all[0]; c.Loss() < 0.01 || c.Loss() > 0.03 || c.Worst < c.P50 || c.Samples+all[1].Samples > 2_200_000 {
-			t.Errorf("%d members, the first half of the time: %+v", size[0], c)
+		c := all[0]
+		if c.Loss() < 0.01 || c.Loss() > 0.03 {
+			t.Errorf("%d members, the first half of the time: loss = %.4f, want 0.01 to 0.03", size[0], c.Loss())
+		}
+		if c.Worst < c.P50 {
+			t.Errorf("%d members, the first half of the time: the worst round trip, %v, is below the median, %v", size[0], c.Worst, c.P50)
+		}
+		if c.Samples+all[1].Samples > 2_200_000 {
+			t.Errorf("%d members: %d samples in all, want at most 2,200,000", size[0], c.Samples+all[1].Samples)
 		}
 	}
 }
@@ -263,8 +273,17 @@ func TestMapNamesTheDirection(t *testing.T) {
 			m.Run(2 * time.Minute)
 			x := m.matrix(t, 10*time.Minute, false)
 			with, against := x.Cell(tt.from, tt.to), x.Cell(tt.to, tt.from)
-			if min(with.LostThere, against.LostBack) < 25 || with.LostBack+against.LostThere > 5 || with.Unreachable || len(m.alerts) != 2 || !m.alerts[1].Recovered {
-				t.Errorf("%+v, seed %d, after healing: %+v\n%+v\n%+v", tt, seed, with, against, m.alerts)
+			if min(with.LostThere, against.LostBack) < 25 {
+				t.Errorf("%+v, seed %d, after healing: %d and %d losses in the direction of the cut, want at least 25 each", tt, seed, with.LostThere, against.LostBack)
+			}
+			if with.LostBack+against.LostThere > 5 {
+				t.Errorf("%+v, seed %d, after healing: %d losses in the other direction, want at most 5", tt, seed, with.LostBack+against.LostThere)
+			}
+			if with.Unreachable {
+				t.Errorf("%+v, seed %d, after healing: the link is still unreachable", tt, seed)
+			}
+			if len(m.alerts) != 2 || !m.alerts[1].Recovered {
+				t.Errorf("%+v, seed %d, after healing: alerts = %+v, want one and its recovery", tt, seed, m.alerts)
 			}
 		}
 	}
@@ -303,8 +322,11 @@ func TestMapOfAThousandMembers(t *testing.T) {
 				shown += c.Lost
 				t.Logf("%s: %.2f %% of %d", pair, 100*c.Loss(), c.Samples+c.Lost)
 			}
-			if lossy && c.Loss() < 0.005 || !lossy && c.Loss() > 0.002 || c.P99 == 0 {
-				t.Errorf("%s: %+v", pair, c)
+			if lossy && c.Loss() < 0.005 || !lossy && c.Loss() > 0.002 {
+				t.Errorf("%s: loss = %.4f, want at least 0.005 between r3 and r5, and at most 0.002 elsewhere", pair, c.Loss())
+			}
+			if c.P99 == 0 {
+				t.Errorf("%s: P99 = 0, want a round-trip time", pair)
 			}
 		}
 		// So few losses vary by a fifth from run to run, so the map is compared with what the network has really lost.
@@ -318,7 +340,7 @@ func TestMapOfAThousandMembers(t *testing.T) {
 	}
 	t.Logf("bytes a second: %.0f to the collector, %.0f from it, at most %.1f from a member", in, extra[0], most)
 	if in > 20_000 || most > 25 {
-		t.Fail()
+		t.Errorf("%.0f bytes a second to the collector, and up to %.1f from a member; want at most 20,000 and 25", in, most)
 	}
 }
 

@@ -117,8 +117,14 @@ func TestHundredChangesASecond(t *testing.T) {
 		r := steadyLoad{members: fewOrFull(1001, 2000), rate: 100, meta: 20, loss: loss, settle: time.Second, lasts: time.Duration(fewOrFull(1, 20)) * time.Second}.run()
 		t.Logf("%.0f %% lost: %v", 100*loss, r)
 		slow := r.half > 100*time.Millisecond || r.most > 200*time.Millisecond || r.all > 300*time.Millisecond
-		if slow || float64(r.missed) > loss*float64(r.changes) || r.bytes > 24_000 || r.packets > 105 {
-			t.Error("that misses the target")
+		if slow {
+			t.Errorf("loss %v: half, 99 %% and all know a change after %v, %v and %v; want at most 100ms, 200ms and 300ms", loss, r.half, r.most, r.all)
+		}
+		if float64(r.missed) > loss*float64(r.changes) {
+			t.Errorf("loss %v: %d of %d changes missed a member, want no larger share than the loss", loss, r.missed, r.changes)
+		}
+		if r.bytes > 24_000 || r.packets > 105 {
+			t.Errorf("loss %v: %.0f bytes and %.1f packets per node and second, want at most 24,000 and 105", loss, r.bytes, r.packets)
 		}
 	}
 }
@@ -132,8 +138,14 @@ func TestLoadAddsNoPackets(t *testing.T) {
 		all           time.Duration
 	}{{64, 100, 650 * time.Millisecond}, {200, 22, 610 * time.Millisecond}} {
 		r := steadyLoad{members: tt.members, rate: tt.rate, meta: 8, settle: 30 * time.Second, lasts: 10 * time.Second}.run()
-		if r.all > tt.all || r.missed > 0 || r.packets > 20.5 || r.bytes > 16_000 {
-			t.Errorf("%d members, %d changes a second: %v", tt.members, tt.rate, r)
+		if r.all > tt.all {
+			t.Errorf("%d members, %d changes a second: all know a change after %v, want at most %v", tt.members, tt.rate, r.all, tt.all)
+		}
+		if r.missed > 0 {
+			t.Errorf("%d members, %d changes a second: %d changes missed a member, want 0", tt.members, tt.rate, r.missed)
+		}
+		if r.packets > 20.5 || r.bytes > 16_000 {
+			t.Errorf("%d members, %d changes a second: %.1f packets and %.0f bytes per node and second, want at most 20.5 and 16,000", tt.members, tt.rate, r.packets, r.bytes)
 		}
 	}
 }
@@ -142,8 +154,14 @@ func TestLoadAddsNoPackets(t *testing.T) {
 func TestLargeMetadataUnderLoad(t *testing.T) {
 	testkit.Long(t)
 	r := steadyLoad{members: 200, rate: 10, meta: 500, loss: 0.05, settle: 10 * time.Second, lasts: 5 * time.Second}.run()
-	if r.all > time.Second || r.missed > r.changes/10 || r.bytes > 1.5*10*500 {
-		t.Error(r)
+	if r.all > time.Second {
+		t.Errorf("all know a change after %v, want at most 1s", r.all)
+	}
+	if r.missed > r.changes/10 {
+		t.Errorf("%d of %d changes missed a member, want at most a tenth", r.missed, r.changes)
+	}
+	if r.bytes > 1.5*10*500 {
+		t.Errorf("%.0f bytes per node and second, want at most 7,500", r.bytes)
 	}
 }
 

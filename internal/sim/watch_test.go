@@ -115,8 +115,11 @@ func TestWatchCostIsBounded(t *testing.T) {
 	c.Net.Pause(0, true)
 	c.Run(time.Second)
 	t.Logf("%d pings a second, %d probes of the silent member", pings, probes)
-	if pings < 900 || pings > 1000 || probes < 3 || probes > 20 {
-		t.Error("want nearly 1,000 pings, and 3 to 20 probes")
+	if pings < 900 || pings > 1000 {
+		t.Errorf("%d pings a second, want 900 to 1,000", pings)
+	}
+	if probes < 3 || probes > 20 {
+		t.Errorf("%d probes of the silent member, want 3 to 20", probes)
 	}
 }
 

@@ -12,7 +12,7 @@ func TestWhichAddressesAreOnAContainerBridge(t *testing.T) {
 		"eth0": false, "br0": false, "br-lan": false, "vmbr0": false, "cni0": false, "wg0": false,
 	} {
 		if got := (hostAddr{netip.MustParseAddr("10.0.0.1"), link}).onBridge(); got != want {
-			t.Errorf("%s: %v", link, got)
+			t.Errorf("%s: onBridge() = %v, want %v", link, got, want)
 		}
 	}
 	if (hostAddr{netip.MustParseAddr("10.1.15.1"), "docker0"}).onBridge() {

@@ -42,8 +42,12 @@ func TestPacketsHaveTheirSenderInEachFamily(t *testing.T) {
 				}
 			}
 			for _, p := range packets {
-				if n, from, err := b.ReadFromUDPAddrPort(buf); err != nil || string(buf[:n]) != p || from.Addr().Unmap() != ip || from.Port() != portA {
-					t.Errorf("%q from %v, %v; want %q from port %d", buf[:n], from, err, p, portA)
+				if n, from, err := b.ReadFromUDPAddrPort(buf); err != nil {
+					t.Errorf("reading the packet %q: %v", p, err)
+				} else if string(buf[:n]) != p {
+					t.Errorf("packet = %q, want %q", buf[:n], p)
+				} else if from.Addr().Unmap() != ip || from.Port() != portA {
+					t.Errorf("sender = %v, want %v with port %d", from, ip, portA)
 				}
 			}
 		})

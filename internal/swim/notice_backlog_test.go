@@ -94,8 +94,14 @@ func TestNoticesAddUpToTheMembers(t *testing.T) {
 		}
 		for next() {
 		}
-		if b.Len() != 0 || b.Changes() != 0 || b.first != nil || b.last != nil || b.changes != nil || cap(b.queue) > BacklogLong {
-			t.Fatalf("seed %d: an empty backlog keeps something: %+v", seed, b)
+		if b.Len() != 0 || b.Changes() != 0 {
+			t.Fatalf("seed %d: an empty backlog has Len = %d, Changes = %d; want 0, 0", seed, b.Len(), b.Changes())
+		}
+		if b.first != nil || b.last != nil || b.changes != nil {
+			t.Fatalf("seed %d: an empty backlog keeps first = %v, last = %v, changes = %v; want nil for each", seed, b.first, b.last, b.changes)
+		}
+		if cap(b.queue) > BacklogLong {
+			t.Fatalf("seed %d: an empty backlog keeps room for %d notices, want at most %d", seed, cap(b.queue), BacklogLong)
 		}
 		for i := range members {
 			want := members[i].now

@@ -258,8 +258,15 @@ func TestReaderKeepsWhatOnlyBeginsLikeUTF16(t *testing.T) {
 func TestMarksAtTheStartOfAFileAreNoItems(t *testing.T) {
 	r, converted := UTF8Reader(strings.NewReader(byteOrderMark + "---\n- a\n"))
 	text, err := io.ReadAll(r)
-	if got := Items(string(text)); err != nil || !converted || len(got) != 1 || got[0].Text != "a" {
-		t.Errorf("%v, converted %v, %v", got, converted, err)
+	got := Items(string(text))
+	if err != nil {
+		t.Errorf("reading the text: %v", err)
+	}
+	if !converted {
+		t.Error("converted = false, want true for a text with a byte order mark")
+	}
+	if len(got) != 1 || got[0].Text != "a" {
+		t.Errorf("items = %v, want only a", got)
 	}
 }
 

@@ -53,10 +53,10 @@ func TestLabel(t *testing.T) {
 		}
 	}
 	if got := ErrLabelTruncated.Error(); got != "cannot decode label; packet has been truncated" {
-		t.Error(got)
+		t.Errorf(`ErrLabelTruncated = %q, want "cannot decode label; packet has been truncated"`, got)
 	}
 	if got := ErrLabelEmpty.Error(); got != "label header cannot be empty when present" {
-		t.Error(got)
+		t.Errorf(`ErrLabelEmpty = %q, want "label header cannot be empty when present"`, got)
 	}
 }
 
@@ -71,8 +71,13 @@ func TestChecksum(t *testing.T) {
 		b[len(b)-1] ^= 1 // damages the payload, or the checksum when the payload is empty
 		got, err = CutChecksum(b)
 		var sum *ChecksumError
-		if got != nil || !errors.As(err, &sum) || !errors.Is(err, ErrMalformed) || sum.Computed != crc32.ChecksumIEEE(b[ChecksumLen:]) {
-			t.Errorf("payload %q damaged: %q, %v", payload, got, err)
+		if got != nil {
+			t.Errorf("payload %q damaged: CutChecksum returns %q, want nil", payload, got)
+		}
+		if !errors.As(err, &sum) || !errors.Is(err, ErrMalformed) {
+			t.Errorf("payload %q damaged: error = %v, want a ChecksumError that matches ErrMalformed", payload, err)
+		} else if sum.Computed != crc32.ChecksumIEEE(b[ChecksumLen:]) {
+			t.Errorf("payload %q damaged: Computed = %#x, want %#x", payload, sum.Computed, crc32.ChecksumIEEE(b[ChecksumLen:]))
 		}
 	}
 	for _, in := range []string{"", "\x00", "\x08\x00\x00\x00\x00\x00", "\x0c", "\x0c\x00\x00\x00"} {

@@ -63,7 +63,7 @@ func checkDecode(t *testing.T, make func() message, b []byte) {
 		t.Fatalf("%T %x: rest %x, reference: %x", m, b, rest, theirRest)
 	}
 	if diff := difference(m, theirs); diff != "" {
-		t.Fatalf("%T %x: %s", m, b, diff)
+		t.Fatalf("%T %x: decoded differently from the reference: %s", m, b, diff)
 	}
 
 	encoded := m.Append(nil)
@@ -113,8 +113,11 @@ func checkError(t *testing.T, m message, b []byte, err error) {
 		return
 	}
 	var malformed *MalformedError
-	if !errors.As(err, &malformed) || !errors.Is(err, ErrMalformed) || malformed.Message == "" || malformed.Reason == "" {
-		t.Fatalf("%T %x: error %#v", m, b, err)
+	if !errors.As(err, &malformed) || !errors.Is(err, ErrMalformed) {
+		t.Fatalf("%T %x: error = %#v, want ErrShort or a MalformedError that matches ErrMalformed", m, b, err)
+	}
+	if malformed.Message == "" || malformed.Reason == "" {
+		t.Fatalf("%T %x: the error has Message = %q, Reason = %q; want both set", m, b, malformed.Message, malformed.Reason)
 	}
 	if _, err := m.Decode(append(b[:len(b):len(b)], bytes.Repeat([]byte{0x80}, 64)...)); !errors.Is(err, ErrMalformed) {
 		t.Fatalf("%T %x: malformed, but with more input %v", m, b, err)

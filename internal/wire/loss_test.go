@@ -13,7 +13,7 @@ func TestLossReport(t *testing.T) {
 		t.Errorf("%q, %v", ping.Loss, err)
 	}
 	if got, ok := DecodeLossReport([]byte(encoded+"a later field"), 3); !ok || got != want {
-		t.Errorf("%+v, %v", got, ok)
+		t.Errorf("with a later field: DecodeLossReport = %+v, %v; want %+v, true", got, ok, want)
 	}
 	bad := []string{"\x65" + encoded[1:], "\x58\x00\x00\x00\x02db", "\x58\x00\x04long\x00\x02db"}
 	for n := range len(encoded) {
@@ -29,6 +29,6 @@ func TestLossReport(t *testing.T) {
 func TestTotalLossCanBeReported(t *testing.T) {
 	want := LossReport{Node: "a", By: "b", Percent: 100}
 	if got, ok := DecodeLossReport(want.Encode(), 1); !ok || got != want {
-		t.Errorf("%+v, %v", got, ok)
+		t.Errorf("DecodeLossReport = %+v, %v; want %+v, true", got, ok, want)
 	}
 }

@@ -18,19 +18,37 @@ const (
 func TestOfferAndRequestVectors(t *testing.T) {
 	offer, b := Offer{0x01020304, []byte("n1"), AppendOffered(AppendOffered(nil, 3, "n2"), 300, "m")}, spacedHex(t, offerVector)
 	var got Offer
-	if err := got.Decode(b[1:]); err != nil || !IsOffer(b[1:]) || !reflect.DeepEqual(got, offer) || !bytes.Equal(offer.Append(nil), b) {
-		t.Errorf("offer: decoded as %+v, %v; encoded as %x", got, err, offer.Append(nil))
+	if err := got.Decode(b[1:]); err != nil {
+		t.Errorf("decoding the offer: %v", err)
+	} else if !IsOffer(b[1:]) {
+		t.Error("IsOffer = false, want true")
+	} else if !reflect.DeepEqual(got, offer) {
+		t.Errorf("the offer decodes as %+v, want %+v", got, offer)
 	}
-	if incarnation, name, rest, ok := CutOffered(got.Records); !ok || incarnation != 3 || string(name) != "n2" || len(rest) != 4 {
-		t.Errorf("first record: %d %q %x %v", incarnation, name, rest, ok)
+	if !bytes.Equal(offer.Append(nil), b) {
+		t.Errorf("the offer encodes as %x, want %x", offer.Append(nil), b)
+	}
+	if incarnation, name, rest, ok := CutOffered(got.Records); !ok {
+		t.Errorf("CutOffered refuses the records %x", got.Records)
+	} else if incarnation != 3 || string(name) != "n2" {
+		t.Errorf("the first record has the incarnation %d and name %q, want 3 and n2", incarnation, string(name))
+	} else if len(rest) != 4 {
+		t.Errorf("%d bytes follow the first record, want 4", len(rest))
 	}
 	if n := len(Offer{}.Append(nil)); n != OfferHeaderLen {
 		t.Errorf("an empty offer has %d bytes", n)
 	}
 	request, b := Request{0x01020304, 1<<63 | 2}, spacedHex(t, requestVector)
 	var again Request
-	if err := again.Decode(b[1:]); err != nil || !IsRequest(b[1:]) || again != request || !bytes.Equal(request.Append(nil), b) {
-		t.Errorf("request: decoded as %+v, %v; encoded as %x", again, err, request.Append(nil))
+	if err := again.Decode(b[1:]); err != nil {
+		t.Errorf("decoding the request: %v", err)
+	} else if !IsRequest(b[1:]) {
+		t.Error("IsRequest = false, want true")
+	} else if again != request {
+		t.Errorf("the request decodes as %+v, want %+v", again, request)
+	}
+	if !bytes.Equal(request.Append(nil), b) {
+		t.Errorf("the request encodes as %x, want %x", request.Append(nil), b)
 	}
 }
 

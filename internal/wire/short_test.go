@@ -69,7 +69,7 @@ func TestUnusualRecordsStayLong(t *testing.T) {
 		a := shortVectors[0].alive
 		change(&a)
 		if !bytes.Equal(a.AppendShort(nil), a.Append(nil)) {
-			t.Errorf("%s: %x", name, a.AppendShort(nil))
+			t.Errorf("%s: AppendShort = %x, want the long form %x", name, a.AppendShort(nil), a.Append(nil))
 		}
 	}
 }
@@ -88,8 +88,14 @@ func FuzzShortRecord(f *testing.F) {
 			return
 		}
 		again := first.AppendShort(nil)
-		if err := second.DecodeShort(again[1:]); err != nil || Type(again[0]) != TypeShortAlive || len(again) > 1+len(b) || !reflect.DeepEqual(first, second) {
-			t.Fatalf("%x is %+v, then %x and %+v, %v", b, first, again, second, err)
+		if err := second.DecodeShort(again[1:]); err != nil {
+			t.Fatalf("%x is encoded again as %x, which does not decode: %v", b, again, err)
+		} else if Type(again[0]) != TypeShortAlive {
+			t.Fatalf("%x is encoded again as %x, want the type TypeShortAlive", b, again)
+		} else if len(again) > 1+len(b) {
+			t.Fatalf("%x is encoded again as %x, want at most %d bytes", b, again, 1+len(b))
+		} else if !reflect.DeepEqual(first, second) {
+			t.Fatalf("%x is encoded again as %x, which decodes as %+v, want %+v", b, again, second, first)
 		}
 	})
 }

@@ -26,7 +26,7 @@ func TestAdviceForOtherProtocolsBlamesNoKeyOrLabel(t *testing.T) {
 				near.Close()
 				synctest.Wait()
 				if log := w.Text(); !strings.Contains(log, "scrape") || strings.Contains(log, "key") || strings.Contains(log, "label") {
-					t.Errorf("%q: %s", request, log)
+					t.Errorf("request %q: the log must mention a scrape, and neither a key nor a label:\n%s", request, log)
 				}
 			})
 		}

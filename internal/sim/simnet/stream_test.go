@@ -8,8 +8,11 @@ import (
 func TestStreamTakesTwoRoundTrips(t *testing.T) {
 	n := New(1, 2, steady(10*ms))
 	n.Open(0, 1, 7, 100, time.Second)
-	if ev, _ := n.Next(); ev.Kind != Stream || ev.Node != 1 || ev.ID != 7 || n.Now() != 30*ms {
-		t.Fatalf("request arrived as %+v at %v", ev, n.Now())
+	if ev, _ := n.Next(); ev.Kind != Stream || ev.Node != 1 || ev.ID != 7 {
+		t.Fatalf("first event = %+v, want stream 7 at node 1", ev)
+	}
+	if n.Now() != 30*ms {
+		t.Fatalf("the request arrived at %v, want 30ms", n.Now())
 	}
 	n.Respond(1, 7, 100)
 	check(t, n, "40ms stream 7 at 0")

@@ -68,6 +68,6 @@ func TestLeaverDoesNotRepeatItsAnnouncement(t *testing.T) {
 	v.own.announceAgain = true
 	v.hear(memberNumber(2, 1, ""))
 	if v.self.Update != nil {
-		t.Errorf("%+v", v.self.Update)
+		t.Errorf("a node that has left queued %+v about itself, want nothing", v.self.Update)
 	}
 }

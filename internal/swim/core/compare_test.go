@@ -132,8 +132,14 @@ func TestComparisonCostsByTheDifference(t *testing.T) {
 			}
 			x, kinds, size := compare(t, a, b)
 			t.Logf("%5d members, %3d changed: %5d bytes in %d messages", members, changed, size, len(kinds))
-			if x.Ended != swim.Settled || x.Differences != changed || a.ViewHash() != b.ViewHash() || a.Counts() != b.Counts() {
-				t.Errorf("%d members, %d changed: %+v after %v", members, changed, x, kinds)
+			if x.Ended != swim.Settled || x.Differences != changed {
+				t.Errorf("%d members, %d changed: the comparison ended as %+v after %v, want Settled with one difference for each change", members, changed, x, kinds)
+			}
+			if a.ViewHash() != b.ViewHash() {
+				t.Errorf("%d members, %d changed: view hashes = %v and %v, want them equal", members, changed, a.ViewHash(), b.ViewHash())
+			}
+			if a.Counts() != b.Counts() {
+				t.Errorf("%d members, %d changed: member counts = %v and %v, want them equal", members, changed, a.Counts(), b.Counts())
 			}
 			if most := 18 + min(changed, 1)*500 + changed*260; size > most {
 				t.Errorf("%d members, %d changed: %d bytes, want at most %d", members, changed, size, most)
@@ -159,8 +165,18 @@ func TestComparisonGivesUpWhenWholeTablesAreBetter(t *testing.T) {
 	} {
 		a, b := newViewer(0, 400), change(newViewer(1, 400))
 		before, ids := a.ViewHash(), a.Reconciler().ClusterIDs()
-		if x, kinds, size := compare(t, a, b); x.Ended != swim.TooDifferent || size > 400/2*14+100 || a.ViewHash() != before || !bytes.Equal(ids, a.Reconciler().ClusterIDs()) {
-			t.Errorf("%s: %+v after %v, %d bytes", what, x, kinds, size)
+		x, kinds, size := compare(t, a, b)
+		if x.Ended != swim.TooDifferent {
+			t.Errorf("%s: the comparison ended as %+v after %v, want TooDifferent", what, x, kinds)
+		}
+		if size > 400/2*14+100 {
+			t.Errorf("%s: the comparison took %d bytes, want at most %d", what, size, 400/2*14+100)
+		}
+		if a.ViewHash() != before {
+			t.Errorf("%s: the comparison has changed the member list", what)
+		}
+		if !bytes.Equal(ids, a.Reconciler().ClusterIDs()) {
+			t.Errorf("%s: cluster IDs = %x, want the unchanged %x", what, a.Reconciler().ClusterIDs(), ids)
 		}
 	}
 }
@@ -534,7 +550,13 @@ func TestMassStartHastensComparisons(t *testing.T) {
 		v.now = until
 	}
 	soon, later := v.roundsOf(3*time.Second, equal), v.roundsOf(5*time.Second, equal)
-	if len(during) < 8 || len(during) > 13 || soon != "xxx" || later != "" {
-		t.Errorf("rounds while members join: %q, just afterwards: %q, then: %q", during, soon, later)
+	if len(during) < 8 || len(during) > 13 {
+		t.Errorf("%d rounds while members join (%q), want 8 to 13", len(during), during)
+	}
+	if soon != "xxx" {
+		t.Errorf("rounds just after the joins = %q, want xxx: three comparisons without user state", soon)
+	}
+	if later != "" {
+		t.Errorf("later rounds = %q, want none", later)
 	}
 }

@@ -157,7 +157,7 @@ func TestAckTellsANonMemberThatItIsUnknown(t *testing.T) {
 	var ack wire.Ack
 	ack.Decode(v.effects().Msgs[0][1:])
 	if ack.SeqNo != 2 || !ack.Unknown {
-		t.Errorf("%+v", ack)
+		t.Errorf("ack has SeqNo = %d, Unknown = %v; want 2, true", ack.SeqNo, ack.Unknown)
 	}
 }
 
@@ -181,6 +181,6 @@ func TestSecondPingOfAProbeUsesTheOldEncryption(t *testing.T) {
 	v := gossipingViewer(2)
 	(&probe{member: v.table.Named("m1")}).pingTarget(v.Core, v.now, 7)
 	if d := v.effects().Datagrams[0]; d.Seq != 7 || d.Sealing != swim.SealFallback {
-		t.Errorf("%+v", d)
+		t.Errorf("ping has Seq = %d, Sealing = %v; want 7, SealFallback", d.Seq, d.Sealing)
 	}
 }

@@ -92,7 +92,7 @@ func TestLanesFeedNoOverload(t *testing.T) {
 		"selection":         func(s *Core, _ time.Time) { s.Select(swim.Selection{Preferred: "m1"}) },
 	} {
 		if got := floodLanes(t, trouble, func(uint8, int) time.Duration { return 0 }); len(got) > 0 {
-			t.Errorf("%s: %v", name, got)
+			t.Errorf("%s: forwarded packets by target = %v, want none", name, got)
 		}
 	}
 }

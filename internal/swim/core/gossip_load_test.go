@@ -284,8 +284,11 @@ func TestNoClassStarvesUnderLoad(t *testing.T) {
 	for i := 2; i < 290; i++ {
 		accusations += b.sent[fmt.Sprint("suspect m", i)]
 	}
-	if b.sent["dead m290"] == 0 || b.sent["alive m1100 1"] == 0 || b.sent[update] == 0 || 35*accusations < b.bytes/2 {
-		t.Errorf("%d accusations, %d deaths, %d joins and %d updates in %d bytes", accusations, b.sent["dead m290"], b.sent["alive m1100 1"], b.sent[update], b.bytes)
+	if b.sent["dead m290"] == 0 || b.sent["alive m1100 1"] == 0 || b.sent[update] == 0 {
+		t.Errorf("the dead message was sent %d times, the join %d and the update %d; want each at least once", b.sent["dead m290"], b.sent["alive m1100 1"], b.sent[update])
+	}
+	if 35*accusations < b.bytes/2 {
+		t.Errorf("%d suspect messages of 35 bytes in %d bytes, want at least half of the bytes", accusations, b.bytes)
 	}
 }
 
@@ -302,8 +305,17 @@ func TestLongQueuesLoseWhatWasSentThreeTimes(t *testing.T) {
 	for _, n := range b.sent {
 		times[n]++
 	}
-	if len(b.sent) != 1500 || times[1]+times[2] > 0 || times[3] < 1500-gossip.ShedAbove || times[gossip.CutTransmits] < gossip.ShedAbove-200 {
-		t.Errorf("updates by their transmissions: %v", times)
+	if len(b.sent) != 1500 {
+		t.Errorf("%d updates were sent, want 1500; updates by their transmissions: %v", len(b.sent), times)
+	}
+	if times[1]+times[2] > 0 {
+		t.Errorf("%d were sent fewer than three times, want 0; updates by their transmissions: %v", times[1]+times[2], times)
+	}
+	if times[3] < 1500-gossip.ShedAbove {
+		t.Errorf("%d were sent three times, want at least %d; updates by their transmissions: %v", times[3], 1500-gossip.ShedAbove, times)
+	}
+	if times[gossip.CutTransmits] < gossip.ShedAbove-200 {
+		t.Errorf("%d were sent %d times, want at least %d; updates by their transmissions: %v", times[gossip.CutTransmits], gossip.CutTransmits, gossip.ShedAbove-200, times)
 	}
 }
 

@@ -99,8 +99,12 @@ func TestInquiryChecksOneAnswerAPingAndEndsWithTheOldEncryption(t *testing.T) {
 func TestUnsetClockAllowsNoHighIncarnationWithoutAKey(t *testing.T) {
 	v := startKeyed(0, time.Unix(1000, 0), false)
 	v.hear(memberNumber(1, uint32(rightClock.Unix()), ""))
-	if fx := v.effects(); !v.Member("m1").Gone() || countTraces(fx, swim.TraceIdentity) > 0 {
-		t.Errorf("%+v", fx.Trace)
+	fx := v.effects()
+	if !v.Member("m1").Gone() {
+		t.Error("m1 was accepted with an incarnation far ahead of the local clock")
+	}
+	if countTraces(fx, swim.TraceIdentity) > 0 {
+		t.Errorf("trace = %+v, want no identity event", fx.Trace)
 	}
 }
 

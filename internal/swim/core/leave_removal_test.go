@@ -141,8 +141,14 @@ func TestDirectLeaveMessageIsCheckedAtOnceAndGossipedLater(t *testing.T) {
 		v := gossipingViewer(tt.members)
 		v.leaveMessageOf("m1", tt.sender)
 		f := detailsOf(v.table.Named("m1")).leaveCheck
-		if (f.seq != 0) != tt.asks || f.gossipWaits != tt.waits || v.Queued() != 1 || !v.rounds[roundGossip].Scheduled() {
-			t.Errorf("%+v: %+v, %d queued", tt, f, v.Queued())
+		if (f.seq != 0) != tt.asks {
+			t.Errorf("%d members, leave message from %s: pings the member: %v, want %v", tt.members, tt.sender, f.seq != 0, tt.asks)
+		}
+		if f.gossipWaits != tt.waits {
+			t.Errorf("%d members, leave message from %s: gossipWaits = %v, want %v", tt.members, tt.sender, f.gossipWaits, tt.waits)
+		}
+		if v.Queued() != 1 || !v.rounds[roundGossip].Scheduled() {
+			t.Errorf("%d members, leave message from %s: %d messages queued, gossip scheduled: %v; want 1, true", tt.members, tt.sender, v.Queued(), v.rounds[roundGossip].Scheduled())
 		}
 	}
 }
@@ -190,7 +196,7 @@ func TestWhenALeaverIsWatchedForItsExit(t *testing.T) {
 		v.leaveMessageOf("m1", "m2")
 		f := detailsOf(m).leaveCheck
 		if watched := f != nil && !f.exit.began.IsZero() && f.seq != 0; watched != tt.watched {
-			t.Errorf("%+v: %+v", tt, f)
+			t.Errorf("%+v: watched = %v, want %v; leave check: %+v", tt, watched, tt.watched, f)
 		}
 	}
 }

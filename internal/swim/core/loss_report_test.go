@@ -93,8 +93,14 @@ func TestLossyMemberLeavesAndReturnsForUsers(t *testing.T) {
 		t.Errorf("the report is answered or dropped: %+v", fx)
 	}
 	told, fx := v.runChecks(4*time.Second, false, v.failStream)
-	if fmt.Sprint(told) != "[m2 m3]" || len(fx.Notices) != 1 || fx.Notices[0].Why.State != swim.Dead || !v.hasEvidence("m1", swim.EvidenceLossy) {
-		t.Fatalf("told %q, notices %+v", told, fx.Notices)
+	if fmt.Sprint(told) != "[m2 m3]" {
+		t.Fatalf("told %q of the loss, want m2 and m3", told)
+	}
+	if len(fx.Notices) != 1 || fx.Notices[0].Why.State != swim.Dead {
+		t.Fatalf("notices = %+v, want one that shows the member as dead", fx.Notices)
+	}
+	if !v.hasEvidence("m1", swim.EvidenceLossy) {
+		t.Fatal("m1 lacks EvidenceLossy")
 	}
 	for _, name := range []string{"m1", "m2", "unknown"} {
 		holdTimer{&damping.Flap[timerHandler]{Name: name}}.onTimer(v.Core, v.now)
@@ -104,8 +110,14 @@ func TestLossyMemberLeavesAndReturnsForUsers(t *testing.T) {
 	}
 	v.reportLoss("m1", 0)
 	_, fx = v.runChecks(time.Second, true, v.failStream)
-	if len(fx.Notices) != 1 || fx.Notices[0].Kind != swim.NoticeJoin || countTraces(&fx, swim.TraceLossEnded) != 1 || !v.hasEvidence("m1", swim.EvidenceShown) {
-		t.Errorf("after the recovery: %+v", fx)
+	if len(fx.Notices) != 1 || fx.Notices[0].Kind != swim.NoticeJoin {
+		t.Errorf("after the recovery: notices = %+v, want one join", fx.Notices)
+	}
+	if countTraces(&fx, swim.TraceLossEnded) != 1 {
+		t.Errorf("after the recovery: %d TraceLossEnded events, want 1", countTraces(&fx, swim.TraceLossEnded))
+	}
+	if !v.hasEvidence("m1", swim.EvidenceShown) {
+		t.Error("after the recovery: m1 lacks EvidenceShown")
 	}
 }
 

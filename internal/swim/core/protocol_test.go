@@ -356,7 +356,7 @@ func (r *protocolRunner) effects(prefix string) {
 	var broken swim.Violations
 	r.s.table.Check(&broken)
 	if broken != nil {
-		r.t.Fatal(broken)
+		r.t.Fatalf("the member table breaks its invariants: %v", broken)
 	}
 }
 

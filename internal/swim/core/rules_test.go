@@ -137,9 +137,18 @@ func TestMembersThatCameAndWentLeaveNothingBehind(t *testing.T) {
 			t.Errorf("%s: %d entries while the last minute is remembered", how, n)
 		}
 		pass(s, now, 5*time.Minute)
-		if w := s.awaited.waits(); s.table.Len() != 1 || s.Check() != nil || s.Queued() != 0 || w.probes+w.finalProbes != 0 {
-			t.Errorf("%s: %d entries, %d queued, %d probes, %d looks, %d streams, %d lost: %v",
-				how, s.table.Len(), s.Queued(), w.probes, w.finalProbes, len(s.dials), len(s.heal.Members()), s.Check())
+		w := s.awaited.waits()
+		if s.table.Len() != 1 {
+			t.Errorf("%s: %d entries in the table, want only the node itself", how, s.table.Len())
+		}
+		if s.Check() != nil {
+			t.Errorf("%s: invariants broken: %v", how, s.Check())
+		}
+		if s.Queued() != 0 {
+			t.Errorf("%s: %d messages queued, want 0", how, s.Queued())
+		}
+		if w.probes+w.finalProbes != 0 {
+			t.Errorf("%s: %d probes and %d final probes wait, want none; %d streams, %d lost members", how, w.probes, w.finalProbes, len(s.dials), len(s.heal.Members()))
 		}
 	}
 }
@@ -488,7 +497,7 @@ func TestSuspectsGetUserMessages(t *testing.T) {
 		s.gossipRound(now)
 		take(s, &fx)
 		if len(fx.Datagrams) != 1 || fx.Datagrams[0].Room == 0 {
-			t.Errorf("%v: %+v", s.table.Named("b").State(), fx.Datagrams)
+			t.Errorf("b is %v: datagrams = %+v, want one with room for user messages", s.table.Named("b").State(), fx.Datagrams)
 		}
 	}
 }

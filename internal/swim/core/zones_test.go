@@ -163,8 +163,10 @@ func TestOneHelperIsFromAThirdZone(t *testing.T) {
 			if slices.ContainsFunc(p.helpers, func(h helper) bool { return zoneOf(s, h.member.Name()) == "c" }) {
 				third++
 			}
-			if h := p.helpers; len(h) != 3 || h[0] == h[1] || h[0] == h[2] || h[1] == h[2] {
-				t.Fatalf("%s: helpers %v", name, h)
+			if h := p.helpers; len(h) != 3 {
+				t.Fatalf("%s: %d peers for indirect pings, want 3", name, len(h))
+			} else if h[0] == h[1] || h[0] == h[2] || h[1] == h[2] {
+				t.Fatalf("%s: peers for indirect pings = %v, want three different ones", name, h)
 			}
 		}
 		if third < tt.least || third > tt.most {

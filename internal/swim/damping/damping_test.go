@@ -85,7 +85,16 @@ func TestFlapsAreBounded(t *testing.T) {
 	new(deadline.Queue[any]).Set(now, &held.Timer, now.Add(s.Returned(now, held, 1)))
 	later := now.Add((maxFlaps + 1) * flapTogether)
 	s.Died(later, "new", false, false)
-	if len(s.flaps) != maxFlaps || s.flaps["new"] == nil || s.flaps["0"] != nil || s.flaps["1"] == nil || s.flaps["held"] == nil {
-		t.Errorf("%d names; new %v, 0 %v, 1 %v, held %v", len(s.flaps), s.flaps["new"], s.flaps["0"], s.flaps["1"], s.flaps["held"])
+	if len(s.flaps) != maxFlaps {
+		t.Errorf("%d names are kept, want %d", len(s.flaps), maxFlaps)
+	}
+	if s.flaps["new"] == nil {
+		t.Error("the newest name is not kept")
+	}
+	if s.flaps["0"] != nil || s.flaps["1"] == nil {
+		t.Errorf(`kept "0": %v, "1": %v; want only the oldest, "0", dropped`, s.flaps["0"] != nil, s.flaps["1"] != nil)
+	}
+	if s.flaps["held"] == nil {
+		t.Error("the name of a held member was dropped")
 	}
 }

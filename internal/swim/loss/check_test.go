@@ -94,7 +94,7 @@ func TestOnlyARecoveryNearTheBorderPingsQuickly(t *testing.T) {
 		c := settledCheck(tt.kind, 0, tt.pings)
 		c.wait = 2 * time.Second
 		if got := c.recoveryPause(start.Add(time.Minute), time.Second); got != tt.pause {
-			t.Errorf("%+v: %v", tt, got)
+			t.Errorf("kind %v, pings %q: recoveryPause = %v, want %v", tt.kind, tt.pings, got, tt.pause)
 		}
 	}
 }

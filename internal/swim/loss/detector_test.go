@@ -83,8 +83,15 @@ func TestMeasurementReportsTheLoss(t *testing.T) {
 	}
 	n.run(4 * time.Second)
 	n.expectHidden(t, "m01")
-	if r := n.NextReport(); r.Node != "m01" || r.By != "m00" || r.Percent < 82 || r.Percent > 85 || n.done[Tell] != 1 {
-		t.Errorf("%+v; actions %v", r, n.done)
+	r := n.NextReport()
+	if r.Node != "m01" || r.By != "m00" {
+		t.Errorf("a report about %q by %q, want m01 by m00", r.Node, r.By)
+	}
+	if r.Percent < 82 || r.Percent > 85 {
+		t.Errorf("the report has a loss of %d %%, want 82 to 85", r.Percent)
+	}
+	if n.done[Tell] != 1 {
+		t.Errorf("%d Tell actions, want 1", n.done[Tell])
 	}
 }
 
@@ -314,8 +321,14 @@ func TestQuickReturnIsHeldForAMeasurement(t *testing.T) {
 		n.Joins(n.now, m, m.Addr(), tt.byPushPull)
 		held := n.Holds("m01")
 		n.run(5 * time.Second)
-		if held != (tt.hides+tt.releases > 0) || n.done[Hide] != tt.hides || n.done[Release] != tt.releases || n.Holds("m01") != (tt.hides > 0) {
-			t.Errorf("%+v: held %v, actions %v", tt, held, n.done)
+		if held != (tt.hides+tt.releases > 0) {
+			t.Errorf("%+v: held after the join = %v, want %v", tt, held, !held)
+		}
+		if n.done[Hide] != tt.hides || n.done[Release] != tt.releases {
+			t.Errorf("%+v: %d Hide and %d Release actions, want %d and %d", tt, n.done[Hide], n.done[Release], tt.hides, tt.releases)
+		}
+		if n.Holds("m01") != (tt.hides > 0) {
+			t.Errorf("%+v: held after the measurement = %v, want %v", tt, n.Holds("m01"), tt.hides > 0)
 		}
 	}
 }

@@ -254,7 +254,7 @@ func TestCheckNotices(t *testing.T) {
 		var broken swim.Violations
 		table.Check(&broken)
 		if broken != nil {
-			t.Fatal(broken)
+			t.Fatalf("Check of an intact table = %v, want no violation", broken)
 		}
 		do(table)
 		table.Check(&broken)

@@ -48,8 +48,10 @@ func TestLossyMemberLeavesAndJoinsOnce(t *testing.T) {
 		}
 		endLoss(s.network, "m0")
 		time.Sleep(2 * time.Minute)
-		if all := events.About("m0"); len(events.All()) != 2 || len(all) != 2 || all[0].Event != memberlist.NodeLeave || all[1].Event != memberlist.NodeJoin {
-			s.Errorf("events: %v", events.All())
+		if all := events.About("m0"); len(events.All()) != 2 || len(all) != 2 {
+			s.Errorf("events = %v, want two, both about m0", events.All())
+		} else if all[0].Event != memberlist.NodeLeave || all[1].Event != memberlist.NodeJoin {
+			s.Errorf("events about m0 = %v, want a leave and then a join", all)
 		}
 		s.staysHealthy(time.Second, s.lists...)
 	})
@@ -63,7 +65,7 @@ func TestLossyMemberBlamesOnlyItsLoss(t *testing.T) {
 			loseMostPackets(s.network, "m0")
 			for began := time.Now(); !strings.Contains(codes(s.lists[0]), "packet-loss"); time.Sleep(time.Second) {
 				if time.Since(began) > 2*time.Minute {
-					s.Fatal(s.lists[0].Status())
+					s.Fatalf("status of m0 = %v, want the problem packet-loss within 2 minutes", s.lists[0].Status())
 				}
 			}
 			before := len(s.logs[0].Text())

@@ -139,7 +139,7 @@ func (s *site) staysHealthy(d time.Duration, lists ...*memberlist.Memberlist) {
 		for _, m := range lists {
 			missesM0 := s.m0Outside && codes(m) == "seed-missing" && strings.Contains(m.Status().ProblemLines, s.addrs[0])
 			if codes(m) != "" && !missesM0 {
-				s.Fatal(m.Status())
+				s.Fatalf("status = %v, want no problem", m.Status())
 			}
 		}
 	}
@@ -235,9 +235,20 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 				s.await(tt.code, 0)
 				var scrape strings.Builder
 				s.must(page.WriteMetrics(&scrape))
-				if own := m.Status(); strings.Contains(own.String(), "healthy") || own.Problems()[0].Remedy == "" || sink.Value("memberlist.problem") != 1 ||
-					!strings.Contains(scrape.String(), `memberlist_problem{code="`+tt.code+`"} 1`) || strings.Count(s.logs[0].Text(), "Problem "+tt.code+":") != 1 {
-					s.Errorf("%v\n%s\n%s", own, &scrape, s.logs[0].Text())
+				own := m.Status()
+				if strings.Contains(own.String(), "healthy") {
+					s.Errorf("status = %v, want it not to say healthy", own)
+				} else if own.Problems()[0].Remedy == "" {
+					s.Errorf("the problem %+v has no remedy", own.Problems()[0])
+				}
+				if sink.Value("memberlist.problem") != 1 {
+					s.Errorf("the metric memberlist.problem = %v, want 1", sink.Value("memberlist.problem"))
+				}
+				if !strings.Contains(scrape.String(), `memberlist_problem{code="`+tt.code+`"} 1`) {
+					s.Errorf("the scrape lacks memberlist_problem = 1 for %s:\n%s", tt.code, &scrape)
+				}
+				if strings.Count(s.logs[0].Text(), "Problem "+tt.code+":") != 1 {
+					s.Errorf("the log must name the problem %s once:\n%s", tt.code, s.logs[0].Text())
 				}
 				tt.set(s, false)
 				s.await("", tt.within)
@@ -270,7 +281,7 @@ func TestRoutineOperationsRaiseNoProblemAndNoWarning(t *testing.T) {
 				for _, log := range s.logs {
 					for line := range strings.Lines(log.Text()) {
 						if strings.Contains(line, "[WARN]") || strings.Contains(line, "[ERR]") {
-							s.Error(line)
+							s.Errorf("routine operations logged %q, want no warning or error", line)
 						}
 					}
 				}

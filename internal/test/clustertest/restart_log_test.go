@@ -40,11 +40,11 @@ func TestLineOfARejoinBeginsAsProgramsExpect(t *testing.T) {
 		s.restart(0, time.Second, nil)
 		const want = "[INFO] memberlist: Refuting a dead message (from: m0). This node has rejoined"
 		if log := s.logs[0].Text(); !strings.Contains(log, want) {
-			s.Error(log)
+			s.Errorf("the log lacks %q:\n%s", want, log)
 		}
 		for _, log := range s.logs {
 			if warnings := nodetest.Warnings(log); len(warnings) > 0 {
-				s.Error(warnings)
+				s.Errorf("warnings = %q, want none for a restart", warnings)
 			}
 		}
 	})

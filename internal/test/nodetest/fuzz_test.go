@@ -288,9 +288,14 @@ func checkFuzzed(t *testing.T, m *memberlist.Memberlist, most int) {
 			if ConfigOf(m).Identity == nil || n.Name == "a" {
 				continue
 			}
-			if !slices.Contains([]string{"b5", "b6", "c5", "d6"}, string(n.Meta)) || n.Name != string(n.Meta[:1]) || n.Addr.To4()[3] != n.Name[0]-'a'+1 ||
-				n.State == swim.Left && n.Name != "c" || !bytes.Equal(s.KeyOf(n.Name), PublicKeyOf(OwnKey(n.Name[0]))) {
-				t.Errorf("nobody has signed %+v", n.Node)
+			if !slices.Contains([]string{"b5", "b6", "c5", "d6"}, string(n.Meta)) || n.Name != string(n.Meta[:1]) {
+				t.Errorf("nobody has signed this metadata for this name: %+v", n.Node)
+			} else if n.Addr.To4()[3] != n.Name[0]-'a'+1 {
+				t.Errorf("nobody has signed this address: %+v", n.Node)
+			} else if n.State == swim.Left && n.Name != "c" {
+				t.Errorf("nobody has signed this leave: %+v", n.Node)
+			} else if !bytes.Equal(s.KeyOf(n.Name), PublicKeyOf(OwnKey(n.Name[0]))) {
+				t.Errorf("nobody has signed this member's key: %+v", n.Node)
 			}
 		}
 	})

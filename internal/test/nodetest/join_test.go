@@ -159,7 +159,7 @@ func TestConflictingNameDoesNotFailJoin(t *testing.T) {
 		synctest.Wait()
 		want := fmt.Sprintf("NotifyConflict %s %s", one.LocalNode().Address(), two.LocalNode().Address())
 		if calls := d.Take(); !slices.Contains(calls, want) {
-			t.Errorf("%q", calls)
+			t.Errorf("delegate calls = %q, want %q among them", calls, want)
 		}
 	})
 }

@@ -26,7 +26,7 @@ func TestMemberWarnsOnlyOfASeedThatRefusesIt(t *testing.T) {
 			nodetest.Befriend(m)
 			nodetest.PartOf[joining.Joiner](m).NotFound(swim.Dial{Kind: swim.DialSeed}, tt.at, tt.err)
 			if strings.Count(lines.Text(), "[WARN]") != tt.warnings || !strings.Contains(lines.Text(), "join") {
-				t.Errorf("%+v:\n%s", tt, lines.Text())
+				t.Errorf("error %v at %v: the log must mention the join and have %d warnings:\n%s", tt.err, tt.at, tt.warnings, lines.Text())
 			}
 		})
 	}

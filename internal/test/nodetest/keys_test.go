@@ -41,11 +41,31 @@ func TestUsageAndMetricCountByKey(t *testing.T) {
 			time.Sleep(time.Minute)
 			synctest.Wait()
 			u := ConfigOf(a).Keyring.Usage()
-			if fresh := u[0]; !fresh.Primary || fresh.Sealed < 60 || fresh.Opened != 0 || !fresh.LastOpened.IsZero() || fresh.Added.Sub(began) < time.Minute {
-				t.Errorf("%v: the new key: %+v", policy, fresh)
+			fresh := u[0]
+			if !fresh.Primary {
+				t.Errorf("%v: the new key is not primary", policy)
 			}
-			if former := u[1]; former.Primary || former.Sealed < 60 || former.Opened < 120 || time.Since(former.LastOpened) > 2*time.Second || !former.Added.Equal(began) {
-				t.Errorf("%v: the old key: %+v", policy, former)
+			if fresh.Sealed < 60 {
+				t.Errorf("%v: the new key has sealed %d messages, want at least 60", policy, fresh.Sealed)
+			}
+			if fresh.Opened != 0 || !fresh.LastOpened.IsZero() {
+				t.Errorf("%v: the new key has opened %d messages, the last at %v; want none", policy, fresh.Opened, fresh.LastOpened)
+			}
+			if fresh.Added.Sub(began) < time.Minute {
+				t.Errorf("%v: the new key was added %v after the start, want at least 1m", policy, fresh.Added.Sub(began))
+			}
+			former := u[1]
+			if former.Primary {
+				t.Errorf("%v: the old key is still primary", policy)
+			}
+			if former.Sealed < 60 || former.Opened < 120 {
+				t.Errorf("%v: the old key has sealed %d and opened %d messages, want at least 60 and 120", policy, former.Sealed, former.Opened)
+			}
+			if time.Since(former.LastOpened) > 2*time.Second {
+				t.Errorf("%v: the old key last opened a message %v ago, want at most 2s", policy, time.Since(former.LastOpened))
+			}
+			if !former.Added.Equal(began) {
+				t.Errorf("%v: the old key was added at %v, want %v", policy, former.Added, began)
 			}
 			var reported uint64
 			for _, line := range sink.Lines() {
@@ -290,8 +310,12 @@ func TestReadinessFollowsARotation(t *testing.T) {
 func TestReadinessEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := Pair(t, nil)
-		if r, err := a.Readiness(t.Context()); err != nil || len(r.Keys) > 0 || r.MayUse(memberlist.KeyID{}) || r.MayRemove(memberlist.KeyID{}) {
-			t.Errorf("without keys: %+v, %v", r, err)
+		if r, err := a.Readiness(t.Context()); err != nil {
+			t.Errorf("without keys: Readiness: %v", err)
+		} else if len(r.Keys) > 0 {
+			t.Errorf("without keys: Keys = %v, want none", r.Keys)
+		} else if r.MayUse(memberlist.KeyID{}) || r.MayRemove(memberlist.KeyID{}) {
+			t.Errorf("without keys: MayUse = %v, MayRemove = %v; want false, false", r.MayUse(memberlist.KeyID{}), r.MayRemove(memberlist.KeyID{}))
 		}
 		a, b := Pair(t, func(_ int, c *memberlist.Config) { c.SecretKey = FormerKey })
 		ConfigOf(b).Keyring.SetKeys([][]byte{FreshKey})

@@ -33,8 +33,10 @@ func TestLocalNodeWorksForEver(t *testing.T) {
 		Join(t, a, b)
 		a.Leave(0)
 		check := func(when string) {
-			if n := a.LocalNode(); n == nil || n.Name != "a" || n.State != memberlist.StateLeft || n.Port == 0 {
-				t.Errorf("%s: %+v", when, n)
+			if n := a.LocalNode(); n == nil {
+				t.Errorf("%s: LocalNode() = nil, want the node", when)
+			} else if n.Name != "a" || n.State != memberlist.StateLeft || n.Port == 0 {
+				t.Errorf("%s: LocalNode() has the name %q, state %v and port %d; want a, left and a port", when, n.Name, n.State, n.Port)
 			}
 			if a.NumMembers() != 1 || Find(a, "a") != nil {
 				t.Errorf("%s: members %v", when, a.Members())
@@ -453,7 +455,7 @@ func TestRefusedNodeWorksWithoutBeingAMember(t *testing.T) {
 				}
 				for _, call := range d.Take() {
 					if strings.HasPrefix(call, "NotifyJoin") {
-						t.Error(call)
+						t.Errorf("got the call %q, want no NotifyJoin for a refused node", call)
 					}
 				}
 				if n := a.LocalNode(); n == nil || n.Name != "a" || n.Port == 0 {

@@ -34,7 +34,7 @@ func TestEveryLogLineOfALifeHasTheKnownForm(t *testing.T) {
 		defer w.mu.Unlock()
 		for _, line := range w.lines {
 			if !known.MatchString(line) {
-				t.Errorf("%q", line)
+				t.Errorf("the log line %q does not match %s", line, known)
 			}
 		}
 		all := strings.Join(w.lines, "")

@@ -99,7 +99,7 @@ func TestSkippedSealPolicyIsNotBlamedOnTheNetwork(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		wantLines(t, lines, map[string]int{"refuses what a sends": 1, "AdvertiseAddr": 0, "network may be misconfigured": 0})
 		if b.Status().Unreachable {
-			t.Error(b.Status())
+			t.Errorf("Unreachable = true, want false for a mismatch of seal policies; status: %v", b.Status())
 		}
 	})
 }
@@ -187,7 +187,7 @@ func TestShorterCertificateOfANewKeyIsLogged(t *testing.T) {
 		time.Sleep(time.Second)
 		wantLines(t, lines, map[string]int{"'b': identity refused (shorter certificate)": 1})
 		if s := a.Status(); s.Members != 1 || s.SecurityWarning != "it refuses the identity of b" {
-			t.Error(s)
+			t.Errorf("Members = %d, SecurityWarning = %q; want 1, and a warning that it refuses the identity of b", s.Members, s.SecurityWarning)
 		}
 	})
 }

@@ -450,7 +450,7 @@ func TestEmptyUserMessagesArriveInPacketsOnly(t *testing.T) {
 		}
 		synctest.Wait()
 		if calls := d.Take(); !slices.Equal(calls, []string{"NotifyMsg ", "NotifyMsg "}) {
-			t.Errorf("%q", calls)
+			t.Errorf("delegate calls = %q, want two empty NotifyMsg, one for each packet", calls)
 		}
 	})
 }

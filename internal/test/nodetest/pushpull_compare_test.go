@@ -100,7 +100,7 @@ func TestExtraRoundCostsLittleAndCallsNoDelegate(t *testing.T) {
 		}
 		nodetest.Feed(w.B, nodetest.Alive(nodetest.CrowdMember(200, 1)))
 		if calls := compare(w, true); calls != " | " {
-			t.Error(calls)
+			t.Errorf("delegate calls of both sides = %q, want none in an extra round with a difference", calls)
 		}
 		wantAgreement(w, "sync.differences 1")
 		for i := range 150 {

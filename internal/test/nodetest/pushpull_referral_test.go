@@ -43,7 +43,7 @@ func TestFailedReferralLeadsBackToTheSeed(t *testing.T) {
 				}
 				spoil(w)
 				if _, _, log := w.Join(); !strings.Contains(log, "has referred this node to b, which has not sent a usable table") {
-					t.Error(log)
+					t.Errorf("the log does not say that b, to which the seed referred, has sent no usable table:\n%s", log)
 				}
 			})
 		})

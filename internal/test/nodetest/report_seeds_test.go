@@ -40,6 +40,6 @@ func TestNodeThatHasMembersDoesNotComplainAboutOldSeeds(t *testing.T) {
 	nodetest.Feed(m, nodetest.Alive(nodetest.Friend))
 	dialUnknownSeed(m, true)
 	if strings.Contains(w.Text(), "Still cannot join") || !strings.Contains(w.Text(), "no such host") {
-		t.Error(w.Text())
+		t.Errorf("the log must say \"no such host\", and not \"Still cannot join\":\n%s", w.Text())
 	}
 }

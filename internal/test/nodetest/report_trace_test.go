@@ -45,7 +45,7 @@ func TestLogTellsAWrongAddressFromBlockedUDP(t *testing.T) {
 			}
 			trace(swim.TraceStreamSaved)
 			if !strings.Contains(lines.Text(), tt.want) {
-				t.Errorf("%+v:\n%s", tt, lines.Text())
+				t.Errorf("%+v: the log lacks %q:\n%s", tt, tt.want, lines.Text())
 			}
 		})
 	}
@@ -74,7 +74,7 @@ func TestProblemIsLoggedWithoutACallOfStatus(t *testing.T) {
 		layer.Of(m).Problems.Raise("test", problem.Storage, "the disk is full", 0)
 		time.Sleep(time.Minute)
 		if strings.Count(lines.Text(), "the disk is full") != 1 {
-			t.Error(lines.Text())
+			t.Errorf("the log must say \"the disk is full\" once:\n%s", lines.Text())
 		}
 	})
 }

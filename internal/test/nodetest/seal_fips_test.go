@@ -30,7 +30,7 @@ func TestFIPSOnlyRunsVersion1AndRefusesVersion2(t *testing.T) {
 	namesMode := func(what, text string) {
 		t.Helper()
 		if !strings.Contains(text, "fips140=only") {
-			t.Errorf("%s: %q", what, text)
+			t.Errorf("%s = %q, want fips140=only in it", what, text)
 		}
 	}
 	for _, p := range []memberlist.SealPolicy{memberlist.SealPreferred, memberlist.SealRequired} {

@@ -10,7 +10,7 @@ func TestGrafanaFieldsDefaultToZero(t *testing.T) {
 	for _, c := range []*ml.Config{ml.DefaultLANConfig(), ml.DefaultWANConfig(), ml.DefaultLocalConfig()} {
 		configFields(c)
 		if c.CompressionAlgorithm != "" || c.PushPullNodes != 0 || c.NodeSelection != nil {
-			t.Errorf("%q %d %v", c.CompressionAlgorithm, c.PushPullNodes, c.NodeSelection)
+			t.Errorf("CompressionAlgorithm = %q, PushPullNodes = %d, NodeSelection = %v; want zero values", c.CompressionAlgorithm, c.PushPullNodes, c.NodeSelection)
 		}
 	}
 	nodeState()
