@@ -27,8 +27,14 @@ func TestCreateHasDeliveredNotifyJoinForItself(t *testing.T) {
 		var seen *memberlist.Node
 		c.Events = nodetest.JoinFunc(func(n *memberlist.Node) { seen = n })
 		m := nodetest.Start(t, c)
-		if seen == nil || string(seen.Meta) != "role=db" || seen.Addr == nil || seen.Port == 0 || seen.PMax != memberlist.ProtocolVersionMax {
-			t.Errorf("NotifyJoin got %+v", seen)
+		if seen == nil {
+			t.Error("Create has returned before NotifyJoin was called")
+		} else if string(seen.Meta) != "role=db" {
+			t.Errorf("NotifyJoin got the metadata %q, want role=db", seen.Meta)
+		} else if seen.Addr == nil || seen.Port == 0 {
+			t.Errorf("NotifyJoin got the address %v and port %d, want both set", seen.Addr, seen.Port)
+		} else if seen.PMax != memberlist.ProtocolVersionMax {
+			t.Errorf("NotifyJoin got PMax = %d, want %d", seen.PMax, memberlist.ProtocolVersionMax)
 		}
 		if m.NumMembers() != 1 || len(m.Members()) != 1 || m.LocalNode().Name != "a" {
 			t.Errorf("%d members: %v", m.NumMembers(), m.Members())

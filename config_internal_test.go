@@ -74,10 +74,26 @@ func TestZeroThatCannotWorkMeansTheLANDefault(t *testing.T) {
 	}
 
 	zero := new(Config)
-	if zero.bindAddr() != "0.0.0.0" || zero.tcpTimeout() != 10*time.Second || zero.handoffQueueDepth() != 1024 ||
-		zero.dnsConfigPath() != "/etc/resolv.conf" || zero.queueCheckInterval() != 30*time.Second ||
-		zero.coreParams().PushPullNodes != 1 || (&Config{EnableCompression: true}).compression() != "lzw" {
-		t.Error("a zero field of the shell does not mean its default")
+	if zero.bindAddr() != "0.0.0.0" {
+		t.Errorf("zero Config: bind address = %q, want 0.0.0.0", zero.bindAddr())
+	}
+	if zero.tcpTimeout() != 10*time.Second {
+		t.Errorf("zero Config: TCP timeout = %v, want 10s", zero.tcpTimeout())
+	}
+	if zero.handoffQueueDepth() != 1024 {
+		t.Errorf("zero Config: handoff queue depth = %d, want 1024", zero.handoffQueueDepth())
+	}
+	if zero.dnsConfigPath() != "/etc/resolv.conf" {
+		t.Errorf("zero Config: DNS configuration = %q, want /etc/resolv.conf", zero.dnsConfigPath())
+	}
+	if zero.queueCheckInterval() != 30*time.Second {
+		t.Errorf("zero Config: queue check interval = %v, want 30s", zero.queueCheckInterval())
+	}
+	if zero.coreParams().PushPullNodes != 1 {
+		t.Errorf("zero Config: PushPullNodes = %d, want 1", zero.coreParams().PushPullNodes)
+	}
+	if (&Config{EnableCompression: true}).compression() != "lzw" {
+		t.Errorf("zero Config: EnableCompression selects %q, want lzw", (&Config{EnableCompression: true}).compression())
 	}
 }
 
@@ -91,8 +107,11 @@ func TestZeroThatCanWorkIsKept(t *testing.T) {
 			t.Errorf("%s = %v, want 0", name, d)
 		}
 	}
-	if p.IndirectChecks != 0 || p.GossipNodes != 0 || p.RetransmitMult != 0 || p.UserGossip || !p.StreamPings {
-		t.Errorf("%+v", p)
+	if p.IndirectChecks != 0 || p.GossipNodes != 0 || p.RetransmitMult != 0 {
+		t.Errorf("IndirectChecks = %d, GossipNodes = %d, RetransmitMult = %d; want 0 for each", p.IndirectChecks, p.GossipNodes, p.RetransmitMult)
+	}
+	if p.UserGossip || !p.StreamPings {
+		t.Errorf("UserGossip = %v, StreamPings = %v; want false, true", p.UserGossip, p.StreamPings)
 	}
 
 	c := DefaultLANConfig()
@@ -126,7 +145,7 @@ func TestCoreParamsAreNeverNegative(t *testing.T) {
 	v := reflect.ValueOf(p)
 	for i := range v.NumField() {
 		if f := v.Field(i); f.CanInt() && f.Int() < 0 {
-			t.Errorf("%s = %d", v.Type().Field(i).Name, f.Int())
+			t.Errorf("%s = %d, want 0 or more", v.Type().Field(i).Name, f.Int())
 		}
 	}
 }
@@ -135,8 +154,14 @@ func TestCoreParamsReadTheConfigLive(t *testing.T) {
 	c := DefaultLANConfig()
 	c.DisableTcpPings, c.Delegate, c.DelegateProtocolMax, c.DelegateProtocolVersion = true, struct{ Delegate }{}, 3, 2
 	p := c.coreParams()
-	if p.StreamPings || !p.UserGossip || p.DelegateMax != 3 || p.DelegateVersion != 2 || p.DelegateMin != 0 {
-		t.Errorf("%+v", p)
+	if p.StreamPings {
+		t.Error("StreamPings is on despite DisableTcpPings")
+	}
+	if !p.UserGossip {
+		t.Error("UserGossip is off despite a Delegate")
+	}
+	if p.DelegateMax != 3 || p.DelegateVersion != 2 || p.DelegateMin != 0 {
+		t.Errorf("DelegateMax = %d, DelegateVersion = %d, DelegateMin = %d; want 3, 2, 0", p.DelegateMax, p.DelegateVersion, p.DelegateMin)
 	}
 }
 

@@ -292,14 +292,23 @@ func TestCloneSharesNothingThatTheOriginalCanChange(t *testing.T) {
 	}
 	c.SecretKey[0], c.MetricLabels[0].Name, c.CIDRsAllowed[0].IP[0], c.CIDRsAllowed[0].Mask[0] = 1, "x", 1, 0
 	c.BindPort = 1
-	if clone.SecretKey[0] != 0 || clone.MetricLabels[0].Name != "a" || clone.CIDRsAllowed[0].String() != "10.0.0.0/8" || clone.BindPort != 7946 {
-		t.Errorf("the clone changed with the original: %+v", clone)
+	if clone.SecretKey[0] != 0 {
+		t.Errorf("the clone changed with the original: SecretKey[0] = %d, want 0", clone.SecretKey[0])
+	}
+	if clone.MetricLabels[0].Name != "a" {
+		t.Errorf("the clone changed with the original: metric label %q, want a", clone.MetricLabels[0].Name)
+	}
+	if clone.CIDRsAllowed[0].String() != "10.0.0.0/8" {
+		t.Errorf("the clone changed with the original: CIDRsAllowed[0] = %s, want 10.0.0.0/8", clone.CIDRsAllowed[0].String())
+	}
+	if clone.BindPort != 7946 {
+		t.Errorf("the clone changed with the original: BindPort = %d, want 7946", clone.BindPort)
 	}
 
 	// A nil slice stays nil, and an empty one stays empty.
 	clone = (&memberlist.Config{CIDRsAllowed: []net.IPNet{}}).Clone()
 	if clone.CIDRsAllowed == nil || clone.SecretKey != nil || clone.MetricLabels != nil {
-		t.Errorf("%+v", clone)
+		t.Errorf("cloned CIDRsAllowed = %#v, SecretKey = %#v, MetricLabels = %#v; want empty, nil, nil", clone.CIDRsAllowed, clone.SecretKey, clone.MetricLabels)
 	}
 	if (*memberlist.Config)(nil).Clone() != nil {
 		t.Error("the clone of nil is not nil")

@@ -129,7 +129,7 @@ func TestSlowMessagesAreNoBlockedCall(t *testing.T) {
 		}
 		time.Sleep(messageBatch*3*time.Second + time.Second)
 		if lines := nodetest.Warnings(w); len(lines) != 0 {
-			t.Errorf("%q", lines)
+			t.Errorf("warnings = %q, want none", lines)
 		}
 	})
 }

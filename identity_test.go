@@ -57,8 +57,14 @@ func TestEveryFlippedBitOfASignedRecordIsHarmless(t *testing.T) {
 				nodetest.Deliver(m, nodetest.PacketOf(flipped))
 				time.Sleep(time.Second / nodetest.ChecksPerSecond)
 			}
-			if n := nodetest.Find(m, "friend"); m.NumMembers() != 2 || n == nil || !bytes.Equal(n.Addr, nodetest.Friend.Addr) || !slices.Contains([]string{"1", "2"}, string(n.Meta)) {
-				t.Fatalf("after bit %d: %d members, friend is %+v", bit, m.NumMembers(), n)
+			if n := nodetest.Find(m, "friend"); m.NumMembers() != 2 {
+				t.Fatalf("after bit %d: %d members, want 2", bit, m.NumMembers())
+			} else if n == nil {
+				t.Fatalf("after bit %d: friend is no longer a member", bit)
+			} else if !bytes.Equal(n.Addr, nodetest.Friend.Addr) {
+				t.Fatalf("after bit %d: friend has the address %v, want %v", bit, n.Addr, nodetest.Friend.Addr)
+			} else if !slices.Contains([]string{"1", "2"}, string(n.Meta)) {
+				t.Fatalf("after bit %d: friend has the metadata %q, want the signed 1 or 2", bit, n.Meta)
 			}
 		}
 		if nodetest.IncarnationOf(m, "friend") != 1 || !slices.Contains(sink.Reasons(), "signature") {

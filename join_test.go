@@ -114,13 +114,16 @@ func TestRefusedJoinIsNotRepeatedOrBlamedOnThePort(t *testing.T) {
 				t.Errorf("%s: asked %d times, want %d", who, asked, want)
 			}
 			if text := joiner.Status().JoinError; strings.Count(text, "merge rejected") != 1 || !strings.Contains(text, "wrong datacenter") {
-				t.Errorf("%s: %s", who, text)
+				t.Errorf(`%s: JoinError = %q, want "merge rejected" once, and the reason "wrong datacenter"`, who, text)
 			}
 			out.mu.Lock()
 			defer out.mu.Unlock()
 			all := strings.Join(out.lines, "\n")
-			if strings.Contains(all, "TCP") || strings.Contains(all, "Refused the join from 10.0.0.1") != (who != "joiner") {
-				t.Errorf("%s:\n%s", who, all)
+			if strings.Contains(all, "TCP") {
+				t.Errorf("%s: the log blames TCP for a refused join:\n%s", who, all)
+			}
+			if strings.Contains(all, "Refused the join from 10.0.0.1") != (who != "joiner") {
+				t.Errorf("%s: the log must say \"Refused the join from 10.0.0.1\" exactly if the seed refuses:\n%s", who, all)
 			}
 		})
 	}

@@ -86,8 +86,12 @@ func TestRemoveLabelHeaderFromStream(t *testing.T) {
 				conn := &streamConn{r: r}
 				got, label, err := memberlist.RemoveLabelHeaderFromStream(conn)
 				if want := strings.Replace(tc.err, "%s", "stream", 1); want != "" {
-					if err == nil || err.Error() != want || got != nil || !errors.Is(err, memberlist.ErrMalformed) {
-						t.Errorf("got %v, error %v; want error %s", got, err, want)
+					if err == nil || err.Error() != want {
+						t.Errorf("error = %v, want %s", err, want)
+					} else if got != nil {
+						t.Errorf("error %v does not come with a nil connection: %v", err, got)
+					} else if !errors.Is(err, memberlist.ErrMalformed) {
+						t.Errorf("error %v does not match ErrMalformed", err)
 					}
 					continue
 				}

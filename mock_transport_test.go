@@ -24,8 +24,10 @@ func TestMockTransportAddresses(t *testing.T) {
 	for port := 1; port <= 3; port++ {
 		tr := n.NewTransport(fmt.Sprint("node", port))
 		ip, p, err := tr.FinalAdvertiseAddr("192.0.2.1", 7946)
-		if err != nil || len(ip) != 16 || ip.String() != "127.0.0.1" || p != port {
-			t.Errorf("transport %d advertises %v (%d bytes), %d, %v", port, ip, len(ip), p, err)
+		if err != nil {
+			t.Errorf("transport %d: FinalAdvertiseAddr: %v", port, err)
+		} else if len(ip) != 16 || ip.String() != "127.0.0.1" || p != port {
+			t.Errorf("transport %d advertises %v (%d bytes), port %d; want 127.0.0.1 (16 bytes), port %d", port, ip, len(ip), p, port)
 		}
 		if a := nodetest.AddrOfMock(tr); a.Network() != "mock" || a.String() != fmt.Sprint("127.0.0.1:", port) {
 			t.Errorf("address %s %s", a.Network(), a)
@@ -62,8 +64,14 @@ func TestMockTransportRoutesByNameThenAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := receive(t, tc.want)
-		if string(p.Buf) != "hello" || p.From.String() != "127.0.0.1:1" || p.From.Network() != "mock" || p.Timestamp.IsZero() {
-			t.Errorf("to %v: %+v", tc.to, p)
+		if string(p.Buf) != "hello" {
+			t.Errorf("to %v: packet = %q, want hello", tc.to, p.Buf)
+		}
+		if p.From.String() != "127.0.0.1:1" || p.From.Network() != "mock" {
+			t.Errorf("to %v: sender = %s on the network %s, want 127.0.0.1:1 on mock", tc.to, p.From.String(), p.From.Network())
+		}
+		if p.Timestamp.IsZero() {
+			t.Errorf("to %v: the packet has no timestamp", tc.to)
 		}
 	}
 	if _, err := a.WriteTo([]byte("hello"), "127.0.0.1:3"); err != nil {

@@ -228,8 +228,10 @@ func TestFinalAdvertiseAddrGiven(t *testing.T) {
 			}
 			continue
 		}
-		if err != nil || ip.String() != tc.want || len(ip) != tc.size || port != tc.wantPort {
-			t.Errorf("%s %d: %v (%d bytes), %d, %v; want %s, %d", tc.ip, tc.port, ip, len(ip), port, err, tc.want, tc.wantPort)
+		if err != nil {
+			t.Errorf("FinalAdvertiseAddr(%q, %d): %v", tc.ip, tc.port, err)
+		} else if ip.String() != tc.want || len(ip) != tc.size || port != tc.wantPort {
+			t.Errorf("FinalAdvertiseAddr(%q, %d) = %v (%d bytes), %d; want %s (%d bytes), %d", tc.ip, tc.port, ip, len(ip), port, tc.want, tc.size, tc.wantPort)
 		}
 	}
 }
@@ -242,8 +244,10 @@ func TestFinalAdvertiseAddrOfBoundAddress(t *testing.T) {
 	for bind, size := range binds {
 		tr := newTestTransport(t, bind)
 		ip, port, err := tr.FinalAdvertiseAddr("", 1234)
-		if want := strings.TrimPrefix(bind, "::ffff:"); err != nil || ip.String() != want || len(ip) != size || port != tr.GetAutoBindPort() {
-			t.Errorf("bound to %s: %v (%d bytes), %d, %v", bind, ip, len(ip), port, err)
+		if want := strings.TrimPrefix(bind, "::ffff:"); err != nil {
+			t.Errorf("bound to %s: FinalAdvertiseAddr: %v", bind, err)
+		} else if ip.String() != want || len(ip) != size || port != tr.GetAutoBindPort() {
+			t.Errorf("bound to %s: advertises %v (%d bytes), port %d; want %s (%d bytes), port %d", bind, ip, len(ip), port, want, size, tr.GetAutoBindPort())
 		}
 	}
 }
@@ -261,8 +265,10 @@ func TestFinalAdvertiseAddrIsNeverUnspecified(t *testing.T) {
 			if !strings.Contains(err.Error(), "no private IP address found, and explicit IP not provided") {
 				t.Errorf("bound to %s: %v", bind, err)
 			}
-		} else if ip.IsUnspecified() || ip.IsLoopback() && bind == "0.0.0.0" || len(ip) != 16 || port != tr.GetAutoBindPort() {
-			t.Errorf("bound to %s: %v (%d bytes), %d", bind, ip, len(ip), port)
+		} else if ip.IsUnspecified() || ip.IsLoopback() && bind == "0.0.0.0" {
+			t.Errorf("bound to %s: advertises %v, want an address that other hosts can reach", bind, ip)
+		} else if len(ip) != 16 || port != tr.GetAutoBindPort() {
+			t.Errorf("bound to %s: advertises an address of %d bytes and port %d, want 16 and %d", bind, len(ip), port, tr.GetAutoBindPort())
 		}
 	}
 }

@@ -430,7 +430,7 @@ func TestNonMemberCannotHideWhoIsNotReady(t *testing.T) {
 					}
 				})
 				if r := ask(); r.MayUse(id) && !slices.Contains(r.Lost, "n2") {
-					t.Fatalf("%v: %+v", policy, r)
+					t.Fatalf("%v: Readiness = %+v, want MayUse false or n2 among Lost, because n2 lacks the key", policy, r)
 				}
 				time.Sleep(5 * time.Second)
 			}

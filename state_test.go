@@ -43,7 +43,7 @@ func TestNodeAddressForms(t *testing.T) {
 func TestStatesHaveNames(t *testing.T) {
 	n := memberlist.Node{Name: "a", State: memberlist.StateSuspect}
 	if got := fmt.Sprintf("%v %v %v %v %v", memberlist.StateAlive, n.State, memberlist.StateDead, memberlist.StateLeft, memberlist.StateLeft+1); got != "alive suspect dead left State(4)" {
-		t.Error(got)
+		t.Errorf(`names of the states = %q, want "alive suspect dead left State(4)"`, got)
 	}
 	if got, err := json.Marshal(n.State); err != nil || string(got) != "1" {
 		t.Errorf("%s, %v", got, err)
@@ -59,10 +59,10 @@ func TestNodeAddressAllocatesOnlyItsResult(t *testing.T) {
 
 func TestNodeStringIsItsName(t *testing.T) {
 	if got := fmt.Sprint(&memberlist.Node{Name: "a", Port: 1}); got != "a" {
-		t.Error(got)
+		t.Errorf("the node prints as %q, want its name, a", got)
 	}
 	if got := fmt.Sprint(&memberlist.Address{Addr: "1.2.3.4:5", Name: "a"}, &memberlist.Address{Addr: "1.2.3.4:5"}); got != "a (1.2.3.4:5) 1.2.3.4:5" {
-		t.Error(got)
+		t.Errorf(`the addresses print as %q, want "a (1.2.3.4:5) 1.2.3.4:5"`, got)
 	}
 }
 

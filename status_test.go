@@ -54,8 +54,18 @@ func TestStatusNamesWhatIsWrong(t *testing.T) {
 				t.Errorf("%s: want one cause:\n%s", title, log)
 			}
 			h.node.mu.Unlock()
-			if got := h.members[0].Status(); got.Alone || got.JoinError != "" || got.Blocked != "" || got.NameTakenBy != "" || got.Doubtful {
-				t.Errorf("%s: a healthy member: %+v", title, got)
+			healthy := h.members[0].Status()
+			if healthy.Alone || healthy.JoinError != "" {
+				t.Errorf("%s: a healthy member has Alone = %v, JoinError = %q; want neither", title, healthy.Alone, healthy.JoinError)
+			}
+			if healthy.Blocked != "" {
+				t.Errorf("%s: a healthy member has Blocked = %q, want none", title, healthy.Blocked)
+			}
+			if healthy.NameTakenBy != "" {
+				t.Errorf("%s: a healthy member has NameTakenBy = %q, want none", title, healthy.NameTakenBy)
+			}
+			if healthy.Doubtful {
+				t.Errorf("%s: a healthy member is Doubtful", title)
 			}
 		})
 	}
@@ -523,8 +533,12 @@ func TestPausedNodeExplainsItsOwnDeath(t *testing.T) {
 		resume()
 		time.Sleep(5 * time.Second)
 		why, _ := m.Explain("web-4")
-		if text := why.String(); strings.Count(text, "reported as failed by web-") != 1 || !strings.Contains(text, "did not run") || time.Since(why.Since) > 5*time.Second {
-			t.Error(text)
+		text := why.String()
+		if strings.Count(text, "reported as failed by web-") != 1 || !strings.Contains(text, "did not run") {
+			t.Errorf(`Explain = %q, want one report of the failure, and that the node "did not run"`, text)
+		}
+		if time.Since(why.Since) > 5*time.Second {
+			t.Errorf("Since is %v ago, want at most 5s", time.Since(why.Since))
 		}
 	})
 }
@@ -599,8 +613,15 @@ func TestWeakProtectionIsLoggedAtTheStartAndEndsWithAKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		if got := lines.Text(); len(m.Status().Problems()) > 0 || len(layer.Of(m).Problems.Expiries()) > 0 || strings.Count(got, "weak-protection") != 2 {
-			t.Errorf("%v\n%s", m.Status(), got)
+		got := lines.Text()
+		if len(m.Status().Problems()) > 0 {
+			t.Errorf("with a key: problems = %v, want none", m.Status().Problems())
+		}
+		if len(layer.Of(m).Problems.Expiries()) > 0 {
+			t.Errorf("with a key: expiries of problems = %v, want none", layer.Of(m).Problems.Expiries())
+		}
+		if strings.Count(got, "weak-protection") != 2 {
+			t.Errorf("with a key: the log must name weak-protection twice, at its start and its end:\n%s", got)
 		}
 	})
 }

@@ -255,8 +255,19 @@ func TestProgramKeepsItsDelegate(t *testing.T) {
 			c.must(other.Send([]byte("x")))
 			time.Sleep(2 * time.Minute)
 			c.expect(m, "m0:x", "")
-			if len(p.direct) != 1 || <-p.direct != "direct" || string(node.Meta) != "meta" || p.digests.Load() == 0 || m.Stats().Malformed != 1 {
-				t.Errorf("metadata %q, %d digests, %+v", node.Meta, p.digests.Load(), m.Stats())
+			if len(p.direct) != 1 {
+				t.Errorf("the program's delegate got %d messages, want 1", len(p.direct))
+			} else if got := <-p.direct; got != "direct" {
+				t.Errorf("the program's delegate got %q, want direct", got)
+			}
+			if string(node.Meta) != "meta" {
+				t.Errorf(`metadata = %q, want the program's "meta"`, node.Meta)
+			}
+			if p.digests.Load() == 0 {
+				t.Error("the program's delegate was never asked for a digest")
+			}
+			if m.Stats().Malformed != 1 {
+				t.Errorf("%d malformed messages, want 1", m.Stats().Malformed)
 			}
 			if polls := p.polls.Load(); noBroadcasts != (polls == 0) {
 				t.Errorf("NoBroadcasts %v: %d calls of GetBroadcasts", noBroadcasts, polls)

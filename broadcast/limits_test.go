@@ -128,7 +128,7 @@ func TestGapIsCountedWithoutACallback(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		c.expect(m, "", "")
 		if got := m.Stats(); got != (Stats{Received: 1, Missed: 1}) {
-			c.t.Errorf("%+v", got)
+			c.t.Errorf("stats = %+v, want only Received: 1 and Missed: 1", got)
 		}
 	})
 }

@@ -127,7 +127,7 @@ func TestWaitPassesWhileAllMembersArePaused(t *testing.T) {
 		c.Wait()
 	})
 	if f.failure != "" {
-		t.Error(f.failure)
+		t.Errorf("Wait failed with %q, want it to pass", f.failure)
 	}
 }
 

@@ -185,7 +185,7 @@ func TestShutdownGetsNoTimeAfterAKill(t *testing.T) {
 		c.Stop("n2")
 	})
 	if got := fmt.Sprint(ended); got != "map[n1:context deadline exceeded n2:<nil> n3:<nil>]" {
-		t.Error(got)
+		t.Errorf("results of Shutdown = %s, want an exceeded deadline for the killed n1, and nil for n2 and n3", got)
 	}
 }
 

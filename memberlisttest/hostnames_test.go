@@ -49,7 +49,7 @@ func TestHostNamesOfNodes(t *testing.T) {
 		go seeds.Follow(t.Context(), node.Memberlist(), source)
 		time.Sleep(time.Second)
 		if node.NumNodes() != 2 {
-			t.Error(node.Memberlist().Status())
+			t.Errorf("%d members, want 2 after a join by host name; status: %v", node.NumNodes(), node.Memberlist().Status())
 		}
 		joined, err := node.Join([]string{"n1", "n1:7946", "n1:1", "localhost", "a.invalid"}, false)
 		if joined != 2 {

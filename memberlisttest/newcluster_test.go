@@ -65,7 +65,7 @@ func TestClusterStartsAndEndsMembers(t *testing.T) {
 		c.Kill("web")
 		c.Wait()
 		if got := fmt.Sprint(events.About("web"), len(c.Members())); got != "[join web leave web join web fail web] 3" {
-			t.Error(got)
+			t.Errorf("events about web, and number of members = %s; want [join web leave web join web fail web] 3", got)
 		}
 	}
 	t.Run("virtual time", func(t *testing.T) { synctest.Test(t, play) })
@@ -188,7 +188,7 @@ func TestClusterOfSerfs(t *testing.T) {
 			states[m.Name] = m.Status
 		}
 		if got := fmt.Sprint(states); got != "map[n1:alive n2:alive n3:left n4:failed]" {
-			t.Error(got)
+			t.Errorf("states = %s, want n1 and n2 alive, n3 left and n4 failed", got)
 		}
 	})
 }
@@ -271,7 +271,7 @@ func TestClusterLogsToTheTestUnlessTheProgramChooses(t *testing.T) {
 	}
 	for line := range strings.Lines(f.output.String()) {
 		if !strings.HasPrefix(line, "n3 ") || strings.Contains(line, "DEBUG") {
-			t.Error(line)
+			t.Errorf("the test's log has %q, want only lines of n3, and none at DEBUG", line)
 		}
 	}
 }

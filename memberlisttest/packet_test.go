@@ -139,8 +139,11 @@ func TestJitterIsAddedToLatency(t *testing.T) {
 			d := time.Since(start)
 			least, most, sum = min(least, d), max(most, d), sum+d
 		}
-		if least < 100*time.Millisecond || least > 101*time.Millisecond || most >= 150*time.Millisecond || most < 149*time.Millisecond {
-			t.Errorf("delays from %v to %v", least, most)
+		if least < 100*time.Millisecond || least > 101*time.Millisecond {
+			t.Errorf("shortest delay = %v, want 100ms to 101ms", least)
+		}
+		if most >= 150*time.Millisecond || most < 149*time.Millisecond {
+			t.Errorf("longest delay = %v, want from 149ms to below 150ms", most)
 		}
 		if mean := sum / count; mean < 123*time.Millisecond || mean > 127*time.Millisecond {
 			t.Errorf("mean delay %v", mean)
@@ -254,8 +257,12 @@ func TestDuplicateIsACopy(t *testing.T) {
 		if string(second.Buf) != "x" {
 			t.Error("a packet and its copy share memory")
 		}
-		if s := n.Stats(); s.Sent != 1 || s.Duplicated != 1 || s.Delivered != 2 || s.DeliveredBytes != 2 {
-			t.Errorf("%v", s)
+		s := n.Stats()
+		if s.Sent != 1 || s.Duplicated != 1 {
+			t.Errorf("Sent = %d, Duplicated = %d; want 1, 1", s.Sent, s.Duplicated)
+		}
+		if s.Delivered != 2 || s.DeliveredBytes != 2 {
+			t.Errorf("Delivered = %d, DeliveredBytes = %d; want 2, 2", s.Delivered, s.DeliveredBytes)
 		}
 	})
 }
@@ -304,7 +311,7 @@ func TestBandwidthDelaysAndThenDrops(t *testing.T) {
 		time.Sleep(time.Minute)
 		expect(t, b)
 		if s := n.Stats(); s.Dropped.Bandwidth != 1 || s.Pending() != 0 {
-			t.Errorf("%v", s)
+			t.Errorf("Dropped.Bandwidth = %d, Pending = %d; want 1, 0", s.Dropped.Bandwidth, s.Pending())
 		}
 	})
 }
@@ -322,7 +329,7 @@ func TestCutIsOneWay(t *testing.T) {
 		expect(t, a, "back")
 		expect(t, c, "elsewhere")
 		if s := n.LinkStats("a", "b"); s.Dropped.Cut != 2 {
-			t.Errorf("%v", s)
+			t.Errorf("from a to b: Dropped.Cut = %d, want 2", s.Dropped.Cut)
 		}
 		n.Mend("a", "b")
 		send(t, a, b, "mended")
@@ -445,8 +452,12 @@ func TestPauseHoldsAndResumeReleases(t *testing.T) {
 		time.Sleep(time.Minute)
 		expect(t, a)
 		expect(t, b)
-		if in, out := n.StatsTo("b"), n.StatsFrom("b"); in.Pending() != 3 || in.Dropped.Inbox != 2 || out.Pending() != 3 || out.Dropped.Outbox != 2 {
-			t.Errorf("to b: %v; from b: %v", in, out)
+		in, out := n.StatsTo("b"), n.StatsFrom("b")
+		if in.Pending() != 3 || in.Dropped.Inbox != 2 {
+			t.Errorf("to b: Pending = %d, Dropped.Inbox = %d; want 3, 2", in.Pending(), in.Dropped.Inbox)
+		}
+		if out.Pending() != 3 || out.Dropped.Outbox != 2 {
+			t.Errorf("from b: Pending = %d, Dropped.Outbox = %d; want 3, 2", out.Pending(), out.Dropped.Outbox)
 		}
 		n.Resume("b")
 		expect(t, b, "in0", "in1", "in2")
@@ -472,7 +483,7 @@ func TestDropBacklog(t *testing.T) {
 		expect(t, b, "later")
 		expect(t, a)
 		if s := n.Stats(); s.Dropped.Paused != 2 || s.Pending() != 0 {
-			t.Errorf("%v", s)
+			t.Errorf("Dropped.Paused = %d, Pending = %d; want 2, 0", s.Dropped.Paused, s.Pending())
 		}
 	})
 }
@@ -486,7 +497,7 @@ func TestPausedSendersPacketsMeetTheLinkWhenTheyLeave(t *testing.T) {
 		n.Resume("a")
 		expect(t, b)
 		if s := n.Stats(); s.Dropped.Cut != 1 {
-			t.Errorf("%v", s)
+			t.Errorf("Dropped.Cut = %d, want 1", s.Dropped.Cut)
 		}
 	})
 }
@@ -498,7 +509,7 @@ func TestInboxIsBounded(t *testing.T) {
 		time.Sleep(time.Second)
 		expect(t, b, "0000", "0001")
 		if s := n.Stats(); s.Dropped.Inbox != 3 || s.Pending() != 0 {
-			t.Errorf("%v", s)
+			t.Errorf("Dropped.Inbox = %d, Pending = %d; want 3, 0", s.Dropped.Inbox, s.Pending())
 		}
 	})
 }
@@ -511,7 +522,7 @@ func TestPacketsInFlightAreBounded(t *testing.T) {
 			send(t, a, b, "x")
 		}
 		if s := n.Stats(); s.Pending() != limit || s.Dropped.Inbox != 10 {
-			t.Errorf("%v", s)
+			t.Errorf("Pending = %d, Dropped.Inbox = %d; want %d, 10", s.Pending(), s.Dropped.Inbox, limit)
 		}
 	})
 }
@@ -593,8 +604,11 @@ func TestStatsAreKeptByLink(t *testing.T) {
 			{"all", n.Stats(), 3, 6}, {"from a", n.StatsFrom("a"), 2, 5}, {"to c", n.StatsTo("c"), 2, 4},
 			{"a to c", n.LinkStats("a", "c"), 1, 3}, {"c to a", n.LinkStats("c", "a"), 0, 0},
 		} {
-			if c.got.Sent != c.sent || c.got.SentBytes != c.bytes || c.got.Delivered != c.sent || c.got.DeliveredBytes != c.bytes {
-				t.Errorf("%s: %v", c.what, c.got)
+			if c.got.Sent != c.sent || c.got.SentBytes != c.bytes {
+				t.Errorf("%s: Sent = %d, SentBytes = %d; want %d, %d", c.what, c.got.Sent, c.got.SentBytes, c.sent, c.bytes)
+			}
+			if c.got.Delivered != c.sent || c.got.DeliveredBytes != c.bytes {
+				t.Errorf("%s: Delivered = %d, DeliveredBytes = %d; want %d, %d", c.what, c.got.Delivered, c.got.DeliveredBytes, c.sent, c.bytes)
 			}
 		}
 		want := "sent 3 (6 bytes), delivered 3 (6 bytes)"
@@ -611,8 +625,17 @@ func TestAddressesAreUnique(t *testing.T) {
 	for i := range 600 {
 		tr := n.Transport(fmt.Sprint(i))
 		ip, port, err := tr.FinalAdvertiseAddr("", 1234)
-		if err != nil || port != memberlisttest.Port || len(ip) != 4 || seen[tr.Addr()] || tr.Addr() != fmt.Sprintf("%v:%d", ip, port) {
-			t.Fatalf("node %d: %v:%d at %s, %v", i, ip, port, tr.Addr(), err)
+		if err != nil {
+			t.Fatalf("node %d: FinalAdvertiseAddr: %v", i, err)
+		}
+		if port != memberlisttest.Port || len(ip) != 4 {
+			t.Fatalf("node %d: advertises port %d and an address of %d bytes, want %d and 4", i, port, len(ip), memberlisttest.Port)
+		}
+		if seen[tr.Addr()] {
+			t.Fatalf("node %d: another node already has the address %s", i, tr.Addr())
+		}
+		if tr.Addr() != fmt.Sprintf("%v:%d", ip, port) {
+			t.Fatalf("node %d: Addr() = %s, want the advertised %v:%d", i, tr.Addr(), ip, port)
 		}
 		if ip[3] == 0 || ip[3] == 255 {
 			t.Errorf("node %d has %v", i, ip)
@@ -687,8 +710,11 @@ func TestTransportAtErrors(t *testing.T) {
 	} {
 		tr, err := n.TransportAt("b", c.addr)
 		var op *net.OpError
-		if tr != nil || !errors.Is(err, c.want) || !errors.As(err, &op) || op.Op != "listen" {
-			t.Errorf("TransportAt(%v) = %v, %v, want %v", c.addr, tr, err, c.want)
+		if tr != nil || !errors.Is(err, c.want) {
+			t.Errorf("TransportAt(%v) = %v, %v; want nil, %v", c.addr, tr, err, c.want)
+		}
+		if !errors.As(err, &op) || op.Op != "listen" {
+			t.Errorf("TransportAt(%v): error = %#v, want a net.OpError of listen", c.addr, err)
 		}
 	}
 }
@@ -709,7 +735,7 @@ func TestShutdownDropsWhatIsUnderWay(t *testing.T) {
 		time.Sleep(time.Minute)
 		expect(t, b)
 		if s := n.Stats(); s.Dropped.NoNode != 1 || s.Dropped.Sender != 1 || s.Pending() != 0 {
-			t.Errorf("%v", s)
+			t.Errorf("Dropped.NoNode = %d, Dropped.Sender = %d, Pending = %d; want 1, 1, 0", s.Dropped.NoNode, s.Dropped.Sender, s.Pending())
 		}
 	})
 }

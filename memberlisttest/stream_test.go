@@ -72,7 +72,7 @@ func TestStreamTakesLatency(t *testing.T) {
 			t.Errorf("addresses do not agree: %v %v %v %v", near.LocalAddr(), near.RemoteAddr(), far.LocalAddr(), far.RemoteAddr())
 		}
 		if s := n.Stats(); s.Dials != 1 || s.DialsFailed != 0 || s.StreamBytes != 8 {
-			t.Errorf("%v", s)
+			t.Errorf("Dials = %d, DialsFailed = %d, StreamBytes = %d; want 1, 0, 8", s.Dials, s.DialsFailed, s.StreamBytes)
 		}
 	})
 }
@@ -305,15 +305,17 @@ func TestDialTimeout(t *testing.T) {
 				start := time.Now()
 				c, err := a.DialTimeout(b.Addr(), 5*time.Second)
 				var op *net.OpError
-				if c != nil || !errors.As(err, &op) || !op.Timeout() || op.Op != "dial" || op.Net != "tcp" {
-					t.Errorf("DialTimeout = %v, %v", c, err)
+				if c != nil || !errors.As(err, &op) {
+					t.Errorf("DialTimeout = %v, %v; want nil and a net.OpError", c, err)
+				} else if !op.Timeout() || op.Op != "dial" || op.Net != "tcp" {
+					t.Errorf("the error has Timeout = %v, Op = %q, Net = %q; want true, dial, tcp", op.Timeout(), op.Op, op.Net)
 				}
 				within(t, start, 5*time.Second)
 				if _, err := a.DialTimeout(b.Addr(), -1); !errors.Is(err, os.ErrDeadlineExceeded) {
 					t.Errorf("a timeout that has passed: %v", err)
 				}
 				if s := n.Stats(); s.Dials != 2 || s.DialsFailed != 2 {
-					t.Errorf("%v", s)
+					t.Errorf("Dials = %d, DialsFailed = %d; want 2, 2", s.Dials, s.DialsFailed)
 				}
 			})
 		})

@@ -43,7 +43,7 @@ func TestQuickRefutationsAreNoRelapse(t *testing.T) {
 		recent = recent.after(time.UnixMilli(300*int64(i)), members)
 	}
 	if s := recent["a"]; s.count != 3 || s.relapsed() {
-		t.Errorf("%+v", s)
+		t.Errorf("count = %d, relapsed = %v; want 3, false", s.count, s.relapsed())
 	}
 }
 
@@ -99,7 +99,7 @@ func TestRepeatedPausesTable(t *testing.T) {
 				share := c.stutter()
 				fmt.Printf("%d members: avoided for %.1f %% of the time, %d events\n", members, 100*share, len(c.events.All()))
 				if share < 0.9 {
-					c.Fail()
+					c.Errorf("%d members: the stuttering member is avoided for %.1f %% of the time, want at least 90 %%", members, 100*share)
 				}
 			})
 		}

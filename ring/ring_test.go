@@ -61,7 +61,7 @@ func TestWhoTakesKeys(t *testing.T) {
 		{Options{Filter: notABC}, "abc", ""},
 	} {
 		if got := letters(tc.choose(nodes(tc.members))); got != tc.want {
-			t.Errorf("%+v: %q", tc, got)
+			t.Errorf("of the members %q, %q take keys, want %q; options: %+v", tc.members, got, tc.want, tc.Options)
 		}
 	}
 }
@@ -90,7 +90,7 @@ func TestTagsOfSerfChooseTheOwners(t *testing.T) {
 			seen = append(seen, letters(s.Members()))
 		}
 		if got := fmt.Sprintf("%q", seen); got != `["" "b" "ab" "a"]` {
-			t.Error(got)
+			t.Errorf(`members of the ring after each change = %s, want ["" "b" "ab" "a"]`, got)
 		}
 		if n := testing.AllocsPerRun(10, func() { r.Owner("key") }); n > 0 || r.Owner("key").Name != "a" {
 			t.Errorf("after Shutdown the owner is %v, with %v allocations", r.Owner("key"), n)

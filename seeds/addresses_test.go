@@ -264,7 +264,7 @@ func TestJoinNamesTheProtocolThatHasAnswered(t *testing.T) {
 				}
 				time.Sleep(10 * time.Second)
 				if !strings.Contains(log.Text(), "gossip port") || strings.Contains(log.Text(), "same keys") {
-					w.t.Error(log.Text())
+					w.t.Errorf("the log must mention the gossip port, and not \"same keys\":\n%s", log.Text())
 				}
 			})
 		}

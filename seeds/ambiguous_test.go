@@ -129,7 +129,7 @@ func TestRefusedNodeGetsNoAdviceAboutServices(t *testing.T) {
 		w.followUntilReady(w.start(0, nodetest.Keyed(1), func(c *memberlist.Config) { c.LogOutput = log }), addressOf(1))
 		time.Sleep(2 * time.Minute)
 		if strings.Contains(log.Text(), "headless Service") {
-			w.t.Error(log.Text())
+			w.t.Errorf("the log advises a headless Service, though the keys differ:\n%s", log.Text())
 		}
 	})
 }

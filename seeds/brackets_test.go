@@ -23,7 +23,7 @@ func TestSeedWithoutBracketsGetsAdvice(t *testing.T) {
 		w.expectReady(2*time.Minute, follows, advice)
 		w.expectReady(0, joins, advice) // after attempts in the background
 		if !strings.Contains(log.Text(), advice) {
-			w.t.Error(log.Text())
+			w.t.Errorf("the log lacks the advice %q:\n%s", advice, log.Text())
 		}
 	})
 }

@@ -209,7 +209,7 @@ func TestSerfIgnoresOldEventsOfAThrottledSeedBehindFrozenOnes(t *testing.T) {
 		w.expect(time.Minute, 2, node.Memberlist())
 		for len(events) > 0 {
 			if event := <-events; event.EventType() == serf.EventUser {
-				w.t.Error(event)
+				w.t.Errorf("got the old user event %v, want it ignored", event)
 			}
 		}
 	})

@@ -133,8 +133,15 @@ func TestListedMembersCauseNoJoin(t *testing.T) {
 			return addresses(0, members), nil
 		})
 		w.expect(2*time.Minute, members, list)
-		if joins, n := w.joins.Load(), asked.Load(); joins != 0 || n < 6 || n > 10 || list.Status().NoSeed {
-			t.Errorf("%d joins for %d answers of the source: %v", joins, n, list.Status())
+		joins, n := w.joins.Load(), asked.Load()
+		if joins != 0 {
+			t.Errorf("%d joins, want 0 when all seeds are members", joins)
+		}
+		if n < 6 || n > 10 {
+			t.Errorf("the source was asked %d times, want 6 to 10", n)
+		}
+		if list.Status().NoSeed {
+			t.Errorf("NoSeed = true, want false; status: %v", list.Status())
 		}
 	})
 }

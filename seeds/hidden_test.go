@@ -88,7 +88,7 @@ func TestReadyFailsWhileTheNodeIsHiddenForLoss(t *testing.T) {
 		isLoss := func(p memberlist.Problem) bool { return p.Code == "packet-loss" }
 		for began := time.Now(); !slices.ContainsFunc(lists[0].Status().Problems(), isLoss); time.Sleep(time.Second) {
 			if time.Since(began) > 5*time.Minute {
-				w.t.Fatal(lists[0].Status())
+				w.t.Fatalf("status = %v, want the problem packet-loss within 5 minutes", lists[0].Status())
 			}
 		}
 		w.expectReady(0, lists[0], "loses most")

@@ -22,7 +22,7 @@ func TestOwnSourceEndsUndisturbedBeforeAnyCallback(t *testing.T) {
 		w.follow(list, All(fixed(addressOf(1)), slow), OnReady(func() { steps = append(steps, "ready") }))
 		w.expect(7*time.Second, 3, list, first, second)
 		if got := strings.Join(steps, " "); got != "source ready" {
-			w.t.Error(got)
+			w.t.Errorf(`order of the calls = %q, want "source ready"`, got)
 		}
 	})
 }

@@ -64,7 +64,7 @@ func TestProgramsOwnRulesApplyInBothRoles(t *testing.T) {
 				peer := c.Start(name, c.Authority.Config(name))
 				out, in := m.SendReliable(peer.LocalNode(), nil), peer.SendReliable(m.LocalNode(), nil)
 				if !errors.Is(out, want[0]) || !errors.Is(in, want[1]) {
-					c.Errorf("%s: %v; %v", name, out, in)
+					c.Errorf("sending to %s: %v; from it: %v; want %v and %v", name, out, in, want[0], want[1])
 				}
 			}
 		})

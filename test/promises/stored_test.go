@@ -76,7 +76,7 @@ func store(t *testing.T, release *tree, formats []format, dir string) {
 	must(t, err)
 	writeFile(t, tmp, contentFile, string(text)+"\n")
 	if !t.Run("the release itself", func(t *testing.T) { openAll(t, release, formats, tmp) }) || t.Failed() {
-		t.FailNow()
+		t.Fatalf("nothing is stored in %s, because the release failed to write or open its own files", dir)
 	}
 	must(t, os.CopyFS(dir, os.DirFS(tmp)))
 }

@@ -63,7 +63,7 @@ func TestServiceTable(t *testing.T) {
 		for j, values := range results[i] {
 			slices.Sort(values)
 			if len(values) < *runs {
-				t.FailNow()
+				t.Fatalf("%s: %d runs have a result, want %d", row.name, len(values), *runs)
 			}
 			line += fmt.Sprintf(" "+row.format+" ("+row.format+") |", values[*runs/2], values[*runs-1])
 			if j == 0 {
