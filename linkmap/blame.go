@@ -175,18 +175,30 @@ func (m *Map) likeliest(probes []observed) (best Finding, ok bool) {
 	for depth, l := range levels {
 		n := len(l.places)
 		places, links := l.tallies(probes)
+		probed := countProbed(places)
 		for i, t := range places {
 			if depth == 0 {
-				consider(t, n, Finding{Kind: Host, Where: l.places[i : i+1]})
+				consider(t, probed, Finding{Kind: Host, Where: l.places[i : i+1]})
 			} else if l.size[i] > 1 {
-				consider(t, n, Finding{Kind: Group, Where: l.places[i : i+1]})
+				consider(t, probed, Finding{Kind: Group, Where: l.places[i : i+1]})
 			}
 		}
 		for i, t := range links {
-			consider(*t, n*(n+1)/2, Finding{Kind: Link, Where: l.places[i/n:][:1], Other: l.places[i%n:][:1]})
+			consider(*t, probed*(probed+1)/2, Finding{Kind: Link, Where: l.places[i/n:][:1], Other: l.places[i%n:][:1]})
 		}
 	}
 	return best, ok
+}
+
+// countProbed returns how many places have probes. Only these are candidates, and not the members that
+// have left in the last day.
+func countProbed(places []tally) (n int) {
+	for _, t := range places {
+		if t.all > 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // score rates the candidate f, whose probes are t, among that many candidates of its kind. The top of

@@ -95,6 +95,8 @@ type source struct {
 	thinned  tick    // the probes in sent before this time have been thinned
 	skipped  int     // how many of them were dropped since one was kept
 
+	largestRoster int // the most members that have run together with it
+
 	heardFrom, heardUntil tick
 
 	row       []byte // the last code to each hash in rowRoster, or nil
@@ -165,6 +167,11 @@ func (m *Map) SetMembers(members []Member) {
 		}
 	}
 	slices.Sort(m.roster)
+	for _, s := range m.sources {
+		if !s.gone() {
+			s.largestRoster = max(s.largestRoster, len(m.roster))
+		}
+	}
 }
 
 func (s *source) gone() bool {
@@ -249,10 +256,10 @@ func (m *Map) each(from, until tick, f func(prober, target *source, p *probe)) {
 // prune thins and drops the old probes of s.
 func (m *Map) prune(now time.Time, s *source) {
 	whole := keptWhole
-	if len(m.sources) <= MaxPlaces {
+	if len(m.roster) <= MaxPlaces {
 		whole = max(whole, m.round()) // so that each pair has a probe
 	}
-	share := thinProbes / len(m.sources)
+	share := m.thinShare(s)
 	keepOneIn := 1 + int(keptThin/m.o.Interval)/max(1, share)
 	if until := m.tick(now.Add(-whole)); until > s.thinned {
 		kept := firstAfter(s.sent, s.thinned)
@@ -273,6 +280,16 @@ func (m *Map) prune(now time.Time, s *source) {
 	s.sent = s.sent[max(firstAfter(s.sent, m.tick(now.Add(-keptThin))), len(s.sent)-most-2*share):]
 	s.heardFrom = max(s.heardFrom, m.tick(now.Add(-keptWhole)))
 	s.received = s.received[max(firstAfter(s.received, s.heardFrom), len(s.received)-most):]
+}
+
+// thinShare returns how many of thinProbes s may keep in a day. They are divided among the members that
+// run at the same time, so members that replace each other have one share together.
+func (m *Map) thinShare(s *source) int {
+	running := max(1, len(m.roster))
+	if s.gone() {
+		running = max(running, s.largestRoster) // the cluster may have shrunk since s made its probes
+	}
+	return thinProbes / running
 }
 
 // pruneGone prunes the members that have failed or left, once a minute. The others are pruned when they answer.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,9 @@ type logs struct {
 	logs    []probelog.Log
 	turns   [][]int                      // whom each member has yet to probe in this round
 	trip    func(a, b int) time.Duration // the round trip, before up to 20 % are added
+
+	lost     func(a, b int) bool // whether the first ping of a probe is lost; may be nil
+	departed []Member            // former members, which only the map knows
 
 	m      *Map // nil until open
 	pause  time.Duration
@@ -78,7 +82,7 @@ func (c *logs) open() {
 }
 
 func (c *logs) judge() {
-	c.m.SetMembers(c.members)
+	c.m.SetMembers(slices.Concat(c.members, c.departed))
 	c.alerts = append(c.alerts, c.m.Judge(c.now)...)
 }
 
@@ -108,7 +112,11 @@ func (c *logs) probe(i int) {
 		if target != i && c.members[target].State == memberlist.StateAlive {
 			trip := c.trip(i, target)
 			trip += time.Duration(c.rng.Int64N(int64(trip / 5)))
-			c.logs[i].Add(c.now, probelog.NewRecord(c.members[target].Name, probelog.First, probelog.Code(trip), 0))
+			result := probelog.First
+			if c.lost != nil && c.lost(i, target) {
+				result = probelog.Again
+			}
+			c.logs[i].Add(c.now, probelog.NewRecord(c.members[target].Name, result, probelog.Code(trip), 0))
 			return
 		}
 	}
