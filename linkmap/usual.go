@@ -83,7 +83,9 @@ func (m *Map) learnUsual(now time.Time) {
 			ranges[l] = u.ranges[l]
 			continue
 		}
-		healthy := beforeRise(slots, m.tick(now.Add(-newNormal)))
+		limit := m.tick(now.Add(-newNormal))
+		healthy := beforeRise(slots, limit)
+		ignoreIncidents(slotsFrom(healthy, limit))
 		ranges[l] = cmp.Or(rangeOfSlots(healthy), u.ranges[l]) // with too few slots the range stays
 	}
 	u.ranges = ranges
@@ -204,10 +206,7 @@ func slotOf(from tick, codes []uint8) linkSlot {
 // It looks at p75 too, because one slow host of four has half of the probes. The median of such a
 // link is quick in some slots and slow in others.
 func beforeRise(slots []linkSlot, limit tick) []linkSlot {
-	recent := slots
-	if i := slices.IndexFunc(slots, func(s linkSlot) bool { return s.from < limit }); i >= 0 {
-		recent = slots[:i]
-	}
+	recent := slotsFrom(slots, limit)
 	if len(recent) == 0 {
 		return slots
 	}
@@ -223,6 +222,34 @@ func beforeRise(slots []linkSlot, limit tick) []linkSlot {
 		return slots
 	}
 	return slots[lastQuick:]
+}
+
+// slotsFrom returns the slots from limit on. They share their memory with slots.
+func slotsFrom(slots []linkSlot, limit tick) []linkSlot {
+	if i := slices.IndexFunc(slots, func(s linkSlot) bool { return s.from < limit }); i >= 0 {
+		return slots[:i]
+	}
+	return slots
+}
+
+// ignoreIncidents sets the medians that are far above the middle one to zero, which rangeOf ignores.
+// Otherwise a past slowdown that this map did not report would count as usual, and hide the next one.
+// The slots keep their round trips, because rangeOfSlots recognises distant hosts by them.
+func ignoreIncidents(slots []linkSlot) {
+	if len(slots) == 0 {
+		return
+	}
+	var medians []time.Duration
+	for _, s := range slots {
+		medians = append(medians, s.p50)
+	}
+	slices.Sort(medians)
+	highest := farAbove(medians[len(medians)/2])
+	for i := range slots {
+		if slots[i].p50 > highest {
+			slots[i].p50 = 0
+		}
+	}
 }
 
 // rangeOfSlots returns the range of the slots' medians, or zero if there are too few.
