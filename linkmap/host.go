@@ -27,7 +27,7 @@ func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 			continue
 		}
 		host := m.byName[f.Where[0].Member]
-		host.slow = m.wasQuick(host)
+		host.slow = m.wasQuick(host, t.share())
 		if !host.slow {
 			continue
 		}
@@ -73,16 +73,16 @@ func (m *Map) clearlySlow(o observed) bool {
 	return usual.High > 0 && probelog.RTT(o.value) > usual.far()
 }
 
-// wasQuick reports whether the oldest probes of a host were quick. A host that was always slow is
-// only far away.
-func (m *Map) wasQuick(s *source) bool {
+// wasQuick reports whether a far smaller share of a host's oldest probes was slow than is slow now.
+// A host that was always slow, to all of its peers or to some, is only far away.
+func (m *Map) wasQuick(s *source, slowNow float64) bool {
 	var oldest tally
 	for _, p := range s.sent[:min(len(s.sent), slowSamples)] {
 		if target := m.byHash[p.peer]; target != nil && p.result == probelog.First {
 			oldest.add(m.clearlySlow(observed{probe: p, prober: s, target: target}))
 		}
 	}
-	return distantOdds*oldest.bad < oldest.all
+	return oldest.all > 0 && distantOdds*oldest.share() < slowNow
 }
 
 // describeSlowHost gives f the median of the slow round trips. It overwrites during.

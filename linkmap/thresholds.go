@@ -207,7 +207,8 @@ const (
 	runWindows = 15
 
 	// A host is slow if slowSamples of its round trips, and slowHostShare of them, are clearly too
-	// slow. It is only distant if one in distantOdds of its oldest round trips was so too.
+	// slow. That share must be over distantOdds times the share among its oldest round trips.
+	// Otherwise the host is only distant.
 	slowHostShare = 0.4
 	distantOdds   = 3
 )
