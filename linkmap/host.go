@@ -27,8 +27,12 @@ func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 			continue
 		}
 		host := m.byName[f.Where[0].Member]
-		host.slow = m.wasQuick(host, t.share())
+		justBefore := during[0].at - 1
+		host.slow = m.wasQuick(host, t.share()) && !m.onlyDistant(during, justBefore)
 		if !host.slow {
+			// Its quick probes are still the evidence that its neighbours are not slow either.
+			quick := slices.DeleteFunc(during, func(o observed) bool { return o.bad })
+			probes = append(probes, quick...)
 			continue
 		}
 		f.ID = slowHostID(host)

@@ -21,6 +21,7 @@ package linkmap
 //	usual.go             the usual range of each link
 //	slow.go, run.go      links that leave it; those with few probes
 //	host.go              slow hosts
+//	distant.go           whether links and hosts are slow, or their members only distant
 //	reach.go             how far back the probes go
 //	peer.go              what a node's own probes say about one member
 //	thresholds.go        the numbers of all these rules

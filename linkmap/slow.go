@@ -88,6 +88,7 @@ func (m *Map) slowCells(now time.Time) map[link]Cell {
 			slow[groups.linkAt(r.index)] = c
 		}
 	}
+	m.dropDistant(slow, from, m.tick(now))
 	return slow
 }
 

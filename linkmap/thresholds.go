@@ -20,6 +20,7 @@ import "time"
 //     maxGroups groups of one member.
 //   - normalAfter is above a round of those members, so their links do not recover between probes.
 //   - distantShare is below a half, where distant hosts begin to decide a median.
+//   - risenShare is below a half and slowHostShare, so it hides no fault of pairs that were quick.
 //   - lowestBase, networkBase and cutLoss rise in this order.
 //   - maxGroups fit into a Matrix.
 
@@ -211,6 +212,11 @@ const (
 	// Otherwise the host is only distant.
 	slowHostShare = 0.4
 	distantOdds   = 3
+
+	// Pairs of members have become slower if risenShare of their probes have. For one link or host,
+	// at most comparedProbes are compared with the history.
+	risenShare     = 0.3
+	comparedProbes = 200
 )
 
 // An alert is raised when its finding has lasted for raiseAfter, and recovers when the finding has

@@ -27,6 +27,7 @@ func TestThresholdsFitTogether(t *testing.T) {
 		"each link can have a run":                2*(runRounds-1) >= slowRun,
 		"a link stays slow between its probes":    normalAfter > longestRound,
 		"distant hosts are noticed in time":       distantShare < 0.5,
+		"a rise of quick pairs is not hidden":     risenShare < min(0.5, slowHostShare),
 		"the shares of loss are in order":         lowestBase < networkBase && networkBase < cutLoss,
 		"all groups fit into a matrix":            maxGroups <= MaxPlaces,
 	} {
