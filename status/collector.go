@@ -27,7 +27,7 @@ type collector struct {
 	links   *linkmap.Map // nil while the map is not collected
 	viewed  time.Time
 	judged  time.Time
-	members int // how many members the map has
+	members int // how many members of the map are alive or suspect
 	version int // members.version when the map got them
 	past    pastFindings
 
@@ -113,8 +113,9 @@ func (s *Server) judgeLocked(now time.Time, force bool) {
 		return
 	}
 	members := s.mapMembers()
-	c.members, c.version = len(members), version
+	c.version = version
 	c.links.SetMembers(members)
+	c.members = c.links.Coverage(now, 0).Members
 	alerts := c.links.Judge(now)
 	j := &judgement{c.links.Findings(), map[string]int{}}
 	for _, m := range members {

@@ -48,3 +48,25 @@ func TestCollectorKeepsTheLatestDepartedMembersInLittleMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestDepartedMembersDoNotSlowTheCollector(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := memberlisttest.NewCluster(t, 0, func(c *memberlist.Config) { c.LogOutput = io.Discard })
+		s := New(cluster.Add("self"), Options{Map: MapAlways})
+		defer s.Close()
+		for i := range 1000 {
+			for _, state := range []memberlist.NodeStateType{memberlist.StateAlive, memberlist.StateLeft} {
+				s.note(&memberlist.Node{Name: fmt.Sprint("pod-", i), Addr: net.IPv4(10, 1, 0, byte(i)), State: state})
+			}
+		}
+		time.Sleep(10 * time.Second)
+		for second := range 10 {
+			before := s.collector.judgement.Load()
+			time.Sleep(time.Second)
+			synctest.Wait()
+			if s.collector.judgement.Load() == before {
+				t.Fatalf("with 1,000 departed members, the map was not judged in second %d; want once a second", second)
+			}
+		}
+	})
+}
