@@ -64,6 +64,10 @@ const (
 	maxHistory  = 24 * time.Hour
 	maxWait     = time.Minute
 
+	// leastHistory is how much history a map waits for, however little it shows. With less, a few quick
+	// minutes could pass for the usual latency, and a slowdown of half an hour would be missed.
+	leastHistory = 40 * time.Minute
+
 	// fewMembers is the size up to which a map of members says more than a map of their networks.
 	fewMembers = 16
 )
@@ -112,14 +116,16 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 			v.Failed[then.Name] = then.State == "failed"
 		}
 	}
+	shown := time.Since(v.From)
 	var x *linkmap.Matrix
 	var err error
 	read := func(links *linkmap.Map, found Report) {
 		m.Report = found
+		m.Coverage = links.Coverage(time.Now(), shown) // MoreHistory tells of the older probes
 		m.History, m.MoreHistory = links.Reach(time.Now())
 		x, err = links.Matrix(v)
 	}
-	return s.compute(r, time.Since(v.From), wait, read, func(*http.Request) (any, error) {
+	return s.compute(r, max(shown, leastHistory), wait, read, func(*http.Request) (any, error) {
 		if err != nil {
 			return nil, httpapi.Errorf(http.StatusBadRequest, "%v", err)
 		}

@@ -154,10 +154,10 @@ func TestFirstLookNamesWhatBecameSlowMinutesAgo(t *testing.T) {
 		t.Run(fmt.Sprint(tt.place, " of ", tt.layout), func(t *testing.T) {
 			atSite(t, tt.layout, "", func(t *testing.T, c *site) {
 				time.Sleep(10 * time.Minute)
-				c.expect(usualLook, "", time.Second)
+				c.expect(usualLook, "", 2*time.Second)
 				c.setLatency(tt.place, slowPacket)
 				time.Sleep(3 * time.Minute)
-				c.expect(usualLook, tt.want, time.Second)
+				c.expect(usualLook, tt.want, 2*time.Second)
 			})
 		})
 	}
@@ -201,4 +201,66 @@ func TestSlowZoneOfSmallRacksRaisesOneAlert(t *testing.T) {
 			})
 		})
 	}
+}
+
+// usualWait is the longest that usualLook may take: its parameter wait, and one more look at the map.
+const usualWait = 6666*time.Millisecond + 50*time.Millisecond
+
+func TestFirstLookNamesWhatBecameSlowHalfAnHourAgo(t *testing.T) {
+	testkit.Slow(t)
+	for _, tt := range testkit.Sample(t, slowPlaces, slowPlaces[1:3]) {
+		if tt.place == "network" && tt.layout.racks == tt.layout.members {
+			continue // within the wait, only some of these links get enough older probes
+		}
+		t.Run(fmt.Sprint(tt.place, " of ", tt.layout), func(t *testing.T) {
+			atSite(t, tt.layout, "", func(t *testing.T, c *site) {
+				time.Sleep(15 * time.Minute)
+				c.setLatency(tt.place, slowPacket)
+				time.Sleep(30 * time.Minute)
+				c.expect(usualLook, tt.want, usualWait)
+			})
+		})
+	}
+}
+
+func TestFirstLookDoesNotNameALinkThatWasBrieflyFaster(t *testing.T) {
+	testkit.Slow(t)
+	atSite(t, layout{members: 3, racks: 1}, "", func(t *testing.T, c *site) {
+		c.setLatency("network", slowPacket)
+		time.Sleep(35 * time.Minute)
+		c.setLatency("network", quickPacket)
+		time.Sleep(5 * time.Minute)
+		c.setLatency("network", slowPacket)
+		time.Sleep(time.Minute)
+		for range 10 {
+			time.Sleep(2 * time.Minute) // each look begins a new map
+			c.expect(usualLook, "", usualWait)
+		}
+	})
+}
+
+// Each of these waits is too short for the history that a first look would like to have.
+func TestFirstLookKeepsToItsWait(t *testing.T) {
+	testkit.Slow(t)
+	atSite(t, layout{members: 3, racks: 1}, "", func(t *testing.T, c *site) {
+		time.Sleep(45 * time.Minute)
+		for _, tt := range []struct {
+			wait    time.Duration
+			pending int // of the ten minutes that the map shows
+		}{
+			{wait: 0, pending: 3},
+			{wait: 300 * time.Millisecond, pending: 0}, // as on the page
+			{wait: time.Second, pending: 0},
+		} {
+			time.Sleep(2 * time.Minute) // the map is dropped
+			began := time.Now()
+			m := read[status.Map](&c.racks, fmt.Sprint("/v1/map?wait=", tt.wait))
+			if waited := time.Since(began); waited > tt.wait {
+				t.Errorf("wait=%v: the answer took %v, want no more than the wait", tt.wait, waited)
+			}
+			if m.Coverage.Pending != tt.pending {
+				t.Errorf("wait=%v: %d logs are pending, want %d", tt.wait, m.Coverage.Pending, tt.pending)
+			}
+		}
+	})
 }

@@ -25,7 +25,8 @@ var mapVerb = verb{
 	name: "map", summary: "show latency or loss between all groups, and name what is broken", timeout: 10 * time.Second,
 	help: `Shows what the probes of all members have measured: a row for each source and
 a column for each target. The exit status is 4 if a fault is found. The agent
-collects the probes while a client looks; with many members raise -timeout.
+collects the probes while a client looks, so a first answer waits a few seconds
+for 40 minutes of history. With many members raise -timeout.
 Up to 16 members without tags, or in one group, get a row each, unless -by, -open,
 -depth or -json is given.`,
 	define: func(fs *flag.FlagSet) action {

@@ -16,10 +16,10 @@ func TestNoFaultFoundSaysHowMuchHistoryItRestsOn(t *testing.T) {
 		c := newCluster(t, time.Millisecond)
 		c.startWithoutKeys("a")
 		c.startWithoutKeys("b", "-join=10.0.0.1")
-		time.Sleep(30 * time.Minute)
+		time.Sleep(90 * time.Minute)
 
-		c.check("map -agent http://a", exitOK, "no fault found", "\nbased on 10m of history; for an older slowdown, use -since 6h -timeout 1m\n")
-		c.check("map -agent http://a -since 6h -timeout 1m", exitOK, "no fault found", "\nbased on 30m of history\n")
+		c.check("map -agent http://a", exitOK, "no fault found", "\nbased on 40m of history; for an older slowdown, use -since 6h -timeout 1m\n")
+		c.check("map -agent http://a -since 6h -timeout 1m", exitOK, "no fault found", "\nbased on 1h30m of history\n")
 		c.check("map -agent http://b -json", exitOK, `"history_ns":`, `"more_history":true`)
 	})
 }
