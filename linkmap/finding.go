@@ -20,7 +20,10 @@ type Finding struct {
 	Where []Place `json:"where,omitempty"`
 	Other []Place `json:"other,omitempty"`
 
-	Since     time.Time `json:"since"`
+	// Since is when the first member failed, if the symptom is Down. Otherwise it is when the map
+	// noticed the fault, which may have begun earlier.
+	Since time.Time `json:"since"`
+
 	Samples   int       `json:"samples"`             // how many probes Loss or RTT is computed from
 	Loss      float64   `json:"loss,omitempty"`      // the share of round trips, from 0 to 1
 	Direction Direction `json:"direction,omitempty"` // in which packets are lost

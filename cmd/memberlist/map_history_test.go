@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/status"
 )
 
@@ -30,5 +31,19 @@ func TestMapOfAnOlderAgentNamesNoHistory(t *testing.T) {
 	exit := run(strings.Fields("map -agent http://a"), streams{out: &out, err: &out, transport: older})
 	if exit != exitOK || strings.Contains(out.String(), "history") {
 		t.Errorf("status %d, %q", exit, &out)
+	}
+}
+
+// A map that is opened during a slowdown or loss does not know when that began.
+func TestFindingSaysWhenItWasNoticed(t *testing.T) {
+	at := time.Date(2026, 1, 1, 12, 30, 5, 0, time.UTC)
+	for symptom, want := range map[linkmap.Symptom]string{
+		linkmap.Slow:  "found: a fault, noticed at 12:30:05",
+		linkmap.Lossy: "found: a fault, noticed at 12:30:05",
+		linkmap.Down:  "found: a fault, since 12:30:05",
+	} {
+		if got := findingLine(linkmap.Finding{Symptom: symptom, Text: "a fault", Since: at}); got != want {
+			t.Errorf("the line for the symptom %s is %q, want %q", symptom, got, want)
+		}
 	}
 }

@@ -50,6 +50,11 @@ func measured(rtt time.Duration) string {
 
 func age(t time.Time) string { return human.Duration(time.Since(t)) }
 
+// findingLine describes a finding. Loss or a slowdown may be older than the map that has noticed it.
 func findingLine(f linkmap.Finding) string {
-	return "found: " + f.Text + ", since " + f.Since.Format(time.TimeOnly)
+	when := "noticed at"
+	if f.Symptom == linkmap.Down {
+		when = "since"
+	}
+	return "found: " + f.Text + ", " + when + " " + f.Since.Format(time.TimeOnly)
 }

@@ -84,8 +84,8 @@ function Finding({ finding, findings, members, info, length, explain }) {
   return (
     <>
       <p><b>{sentence(f.text)}</b> {!current && <span class="quiet">This is not among the current findings.</span>}</p>
-      {f.symptom === 'loss' && <p>Since {clock(f.since)}, {percent(f.loss)} of {count(f.samples, 'probe')} there got no answer to their first ping. No other host, group or link explains that better.</p>}
-      {f.symptom === 'slow' && <p>The median of {count(f.samples, 'probe')} is {duration(f.rtt_ns)}. Before {clock(f.since)} it was {range(f.usual)}. The finding ends when the median has been normal for a while.</p>}
+      {f.symptom === 'loss' && <p>The map noticed this at {clock(f.since)}. Lately, {percent(f.loss)} of {count(f.samples, 'probe')} there got no answer to their first ping. No other host, group or link explains that better.</p>}
+      {f.symptom === 'slow' && <p>The map noticed this at {clock(f.since)}. The median of {count(f.samples, 'probe')} is {duration(f.rtt_ns)}, and usually {range(f.usual)}. The finding ends when the median has been normal for a while.</p>}
       {victims.length > 0 && (
         <p>
           {count(victims.length, 'member')} failed:{' '}

@@ -21,6 +21,12 @@ function summary({ info, poll, problems, alone, offline, at }) {
   return report.more_history ? ['quiet', 'No fault found so far.', basis] : ['good', 'No fault found.', basis];
 }
 
+// timeOf says how old a finding is. Loss or a slowdown may be older than the map that has noticed it.
+function timeOf({ symptom, since }, at) {
+  if (symptom === 'down') return `Since ${clock(since)}, for ${age(since, at)}.`;
+  return `Noticed at ${clock(since)}, ${age(since, at)} ${at ? 'earlier' : 'ago'}.`;
+}
+
 export function Findings(props) {
   const { poll, findings, at, show, explain } = props;
   const [tone, headline, more] = summary(props);
@@ -32,7 +38,7 @@ export function Findings(props) {
       <ul>
         {findings.map((f, i) => (
           <li key={f.id} class={`finding state ${f.symptom === 'down' ? 'bad' : 'warn'}`}>
-            <p><b id={`finding-${i}`}>{sentence(f.text)}</b> <span class="quiet since">Since {clock(f.since)}, for {age(f.since, at)}.</span></p>
+            <p><b id={`finding-${i}`}>{sentence(f.text)}</b> <span class="quiet since">{timeOf(f, at)}</span></p>
             <button aria-describedby={`finding-${i}`} onClick={() => show(f)}>Show</button>
             <button aria-describedby={`finding-${i}`} onClick={() => explain({ finding: f })}>Why</button>
           </li>

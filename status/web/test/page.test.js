@@ -294,6 +294,27 @@ suite('five members without tags and with long names', () => fixture(5, 0, '1s',
     })),
   });
 
+  visit('loss and a slowdown say when they were noticed, and a failure since when it lasts', 'open/', async (page) => {
+    await see(page, '.finding', 'A fault');
+    const times = (await page.locator('.finding .since').allTextContents()).map((text) => text.replace(/(\w{3} \d\d )?[\d:]{8}/, 'TIME').replace(/\d\w*/, 'AGE'));
+    assert.deepEqual(times, ['Since TIME, for AGE.', 'Noticed at TIME, AGE ago.', 'Noticed at TIME, AGE ago.']);
+    for (const row of [1, 2]) {
+      await button(page.locator('.finding').nth(row), 'Why').click();
+      await see(page, '.details', `A fault number ${row}`);
+      assert.match(await page.locator('.details').textContent(), /The map noticed this at \d/);
+    }
+  }, {
+    prepare: (page) => page.route(/v1\/findings/, (route) => route.fulfill({
+      json: {
+        coverage: { members: 5, logs: 5, pending: 0 },
+        findings: ['down', 'loss', 'slow'].map((symptom, i) => ({
+          id: symptom, symptom, kind: 'network', text: `a fault number ${i}`, since: new Date(Date.now() - 37_000),
+          samples: 60, loss: 0.3, rtt_ns: 30e6, usual: { low_ns: 1e6, high_ns: 2e6 },
+        })),
+      },
+    })),
+  });
+
   visit('a frozen member shows within three seconds', 'open/', async (page) => {
     await mapHas(page, 5);
     await new Promise((hold) => page.route(/v1\/info/, hold));
