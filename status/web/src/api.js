@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 const PATIENCE = 15_000; // ms for one answer
 const [TICK, LATE_TICKS] = [500, 5]; // an answer is overdue after 2.5 s; in ticks, so that a stall of the browser counts as one
 const RETRY = 2000;
+const SILENCE = 40_000; // ms after which a stream counts as dead; the member writes to it at least every 15 s
 const SHORTEST_PAUSE = 200; // between two polls, however many events ask for one
 const KEPT_EVENTS = 2000;
 
@@ -54,14 +55,27 @@ export async function call(path, method = 'GET', abort = new AbortController()) 
   }
 }
 
-// stream hands over server-sent events in batches. EventSource cannot send the token.
-export async function stream(path, options, handle) {
-  const reader = (await request(path, options)).body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = '', chunk; !(chunk = await reader.read()).done; ) {
-    const lines = (rest + chunk.value).split('\n');
-    rest = lines.pop();
-    const batch = lines.filter((line) => line.startsWith('data: ')).map((line) => JSON.parse(line.slice(6)));
-    if (batch.length) handle(batch);
+// stream hands over server-sent events in batches. EventSource cannot send the token. It fails after SILENCE,
+// because nothing else shows that a proxy has forgotten the connection.
+export async function stream(path, { method, signal }, handle) {
+  const abort = new AbortController();
+  const end = () => abort.abort();
+  signal.addEventListener('abort', end);
+  let timer = setTimeout(end, SILENCE);
+  try {
+    const answer = await request(path, { method, signal: abort.signal });
+    const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+    for (let rest = '', chunk; !(chunk = await reader.read()).done; ) {
+      clearTimeout(timer);
+      timer = setTimeout(end, SILENCE);
+      const lines = (rest + chunk.value).split('\n');
+      rest = lines.pop();
+      const batch = lines.filter((line) => line.startsWith('data: ')).map((line) => JSON.parse(line.slice(6)));
+      if (batch.length) handle(batch);
+    }
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener('abort', end);
   }
 }
 

@@ -230,6 +230,35 @@ const cutOff = (page, selector) =>
   page.locator(selector).evaluateAll((all) =>
     all.filter((e) => e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > e.closest('.card').getBoundingClientRect().right).map((e) => e.textContent));
 
+// forgetFirstStream runs in the browser. As behind a proxy that has forgotten it, the first stream of events stays open
+// and gets nothing, unless the test calls keepAlive. Later streams have one event.
+function forgetFirstStream(answered) {
+  const real = fetch;
+  const bytes = (text) => new TextEncoder().encode(text);
+  window.streams = 0;
+  window.fetch = (path, options) => {
+    if (!path.startsWith('v1/events')) return real(path, options);
+    window.streams++;
+    const first = window.streams === 1;
+    const body = new ReadableStream({
+      start(stream) {
+        options.signal.addEventListener('abort', () => stream.error(options.signal.reason));
+        window.keepAlive = () => stream.enqueue(bytes(':\n\n'));
+        if (!first) stream.enqueue(bytes(`data: ${JSON.stringify({ id: 1, time: new Date(), event: 'note', text: 'after the silence' })}\n\n`));
+      },
+    });
+    if (first && !answered) return new Promise((_, reject) => options.signal.addEventListener('abort', reject));
+    return Promise.resolve(new Response(body));
+  };
+}
+
+// pass moves the clock on by seconds. It lets the page's polls end after each step, or they would run out of time.
+async function pass(page, seconds) {
+  for (let passed = 0; passed < seconds; passed += 5) {
+    await Promise.all([page.waitForResponse(/v1\/info/), page.clock.fastForward(5000)]);
+  }
+}
+
 suite('five members without tags and with long names', () => fixture(5, 0, '1s', CLOUD), () => {
   visit('each has a row that can be told apart, on a desktop and on a phone, and two fail', 'open/', async (page) => {
     await mapHas(page, 5);
@@ -314,6 +343,21 @@ suite('five members without tags and with long names', () => fixture(5, 0, '1s',
       },
     })),
   });
+
+  for (const [title, answered] of [['falls silent', true], ['is never answered', false]]) {
+    visit(`a stream of events that ${title} is replaced`, 'off/', async (page) => {
+      const streams = () => page.evaluate(() => window.streams);
+      await see(page, '.members td');
+      for (let i = 0; answered && i < 4; i++) {
+        await page.evaluate(() => window.keepAlive());
+        await pass(page, 15);
+      }
+      assert.equal(await streams(), 1, 'streams that were opened before the silence, while only keep-alives came');
+      await pass(page, 45);
+      assert.equal(await streams(), 2, 'streams that were opened after 45 s of silence');
+      await see(page, '.events li', 'after the silence');
+    }, { prepare: (page) => Promise.all([page.clock.install(), page.addInitScript(forgetFirstStream, answered)]) });
+  }
 
   visit('a frozen member shows within three seconds', 'open/', async (page) => {
     await mapHas(page, 5);
