@@ -36,7 +36,7 @@ func TestOnlyACutHasADirectionWithoutBothLogs(t *testing.T) {
 			f.Other = []Place{from.place()}
 		}
 		if got := m.direction(&f, probes); got != tt.want {
-			t.Errorf("%+v: %q", tt, got)
+			t.Errorf("the direction for %+v is %q, want %q", tt, got, tt.want)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func TestFailedMembersAreNamedByTheirLargestPlace(t *testing.T) {
 		m := mapOf(members)
 		m.Judge(start)
 		if len(m.Findings()) != 1 || m.Findings()[0].Text != want {
-			t.Errorf("%v: %+v", failed, m.Findings())
+			t.Errorf("findings after the members %v have failed: %+v; want only %q", failed, m.Findings(), want)
 		}
 	}
 }
@@ -58,8 +58,9 @@ func TestFailedMembersAreNamedByTheirLargestPlace(t *testing.T) {
 func TestCrashedProcessIsNoDeadMachine(t *testing.T) {
 	m := mapOf(append(inZones(2), Member{Name: "x", State: memberlist.StateDead, Since: start, Crashed: true}))
 	m.Judge(start)
-	if got := m.Findings()[0].Text; got != "member x is down: its process has ended, not its machine" {
-		t.Error(got)
+	const want = "member x is down: its process has ended, not its machine"
+	if got := m.Findings()[0].Text; got != want {
+		t.Errorf("the finding for a crashed process is %q, want %q", got, want)
 	}
 }
 
@@ -78,7 +79,7 @@ func TestGroupsAndPlacesAreBounded(t *testing.T) {
 func TestNamesWithOneHashAreAmbiguous(t *testing.T) {
 	m := mapOf([]Member{{Name: "m0"}, {Name: "costarring"}, {Name: "liquid"}})
 	if got := m.Coverage(start, 0).Ambiguous; !slices.Equal(got, []string{"liquid", "costarring"}) {
-		t.Error(got)
+		t.Errorf("the ambiguous names are %q, want liquid and costarring", got)
 	}
 }
 

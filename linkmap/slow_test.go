@@ -292,7 +292,7 @@ func TestRiseIsFoundBesideADistantHost(t *testing.T) {
 	delay = slowTrip
 	c.run(3 * time.Minute)
 	if found := c.firstLook(); found != "link[z0/r0] [z0/r0]" {
-		t.Errorf("%q", found)
+		t.Errorf("a first look finds %q, want the link inside z0/r0", found)
 	}
 }
 
@@ -323,7 +323,7 @@ func TestOlderProbesCorrectARangeBeforeTheAlert(t *testing.T) {
 	c.open()
 	c.run(3 * time.Minute)
 	if len(c.alerts) > 0 {
-		t.Error(c.alerts[0].Text)
+		t.Errorf("alert %q, want none for a latency that was usual an hour ago", c.alerts[0].Text)
 	}
 }
 
@@ -341,7 +341,7 @@ func TestLinkThatWasBrieflyFasterIsNoFindingOnceTheHistoryIsThere(t *testing.T) 
 	c.open()
 	c.run(time.Minute)
 	if found := c.found(); found != "" {
-		t.Error(found)
+		t.Errorf("with hours of history the map finds %q, want nothing", found)
 	}
 }
 
@@ -403,7 +403,7 @@ func TestSlowZoneIsNamedWithARackForEachOfAHundredMembers(t *testing.T) {
 		c.slowDown(place)
 		c.run(10 * time.Minute)
 		if len(c.alerts) != i+1 || !strings.HasPrefix(c.alerts[i].Text, "group z1 is slow") {
-			t.Fatalf("%+v", c.alerts)
+			t.Fatalf("alerts: %+v; want %d, and the last about the slow group z1", c.alerts, i+1)
 		}
 	}
 }

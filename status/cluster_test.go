@@ -74,7 +74,7 @@ func (c *racks) request(path string) *httptest.ResponseRecorder {
 func read[T any](c *racks, path string) (value T) {
 	c.t.Helper()
 	if w := c.request(path); w.Code != http.StatusOK || json.Unmarshal(w.Body.Bytes(), &value) != nil {
-		c.t.Fatalf("%s: %d %s", path, w.Code, w.Body)
+		c.t.Fatalf("GET %s: status %d, body %s; want 200 and a %T as JSON", path, w.Code, w.Body, value)
 	}
 	return value
 }

@@ -46,7 +46,7 @@ func TestPageReadsEverythingBehindAProxyThatChangesTheHost(t *testing.T) {
 	r.Header.Set("Origin", "https://proxy.example")
 	r.Header.Set("Sec-Fetch-Site", "same-origin")
 	if got := serve(Options{Hosts: []string{"*"}}, r).Body.String(); got != "/v1/events, guest: false" {
-		t.Error(got)
+		t.Errorf("the handler saw %q, want /v1/events from a client that is no guest", got)
 	}
 }
 
@@ -66,6 +66,6 @@ func TestRequestToAnOutsideAddressNeedsTheTokenWhateverItClaims(t *testing.T) {
 	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/v1/info", nil)
 	r.RemoteAddr = "127.0.0.1:1"
 	if w := serve(Options{Token: "secret"}, r); w.Code != http.StatusUnauthorized {
-		t.Error(w.Code, w.Body)
+		t.Errorf("a request without the token got status %d, body %s; want 401", w.Code, w.Body)
 	}
 }

@@ -55,7 +55,7 @@ func TestProbeShowsAsSoonAsItHasEnded(t *testing.T) {
 			}
 		}
 		if text := c.request("/metrics").Body.String(); !strings.Contains(text, "\nmemberlist_rtt_seconds_count 2\n") {
-			t.Error(text)
+			t.Errorf("the metrics after two probes lack memberlist_rtt_seconds_count 2:\n%s", text)
 		}
 	})
 }

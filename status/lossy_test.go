@@ -18,8 +18,17 @@ func TestLossIsExplainedWhileTheMemberIsHidden(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			e := read[status.Explanation](c, "/v1/explain?member=b2")
 			cause := fmt.Sprintf("loses %d %% of its pings, measured by %s", e.LossPercent, e.LossMeasuredBy)
-			if e.State != "failed" || e.LossPercent < 65 || c.nodes[e.LossMeasuredBy] == nil || e.Cause != cause {
-				t.Fatalf("%s, cause %q, loss %d by %q", e.State, e.Cause, e.LossPercent, e.LossMeasuredBy)
+			if e.State != "failed" {
+				t.Fatalf("the lossy member is %s, want failed", e.State)
+			}
+			if e.LossPercent < 65 {
+				t.Fatalf("the measured loss is %d %%, want at least 65", e.LossPercent)
+			}
+			if c.nodes[e.LossMeasuredBy] == nil {
+				t.Fatalf("the loss was measured by %q, want a member", e.LossMeasuredBy)
+			}
+			if e.Cause != cause {
+				t.Fatalf("the cause is %q, want %q", e.Cause, cause)
 			}
 			if e.Loss != float64(e.LossPercent)/100 {
 				t.Errorf("the member's loss is %v, and %d %% were measured", e.Loss, e.LossPercent)
@@ -45,7 +54,7 @@ func TestSettingsShowWhoKeepsLossyMembers(t *testing.T) {
 		c.start("d1", func(conf *memberlist.Config) { conf.KeepLossyMembers = true })
 		time.Sleep(time.Minute)
 		if names := read[status.Settings](c, "/v1/settings").Values["KeepLossyMembers"]; fmt.Sprint(names["true"]) != "[d1]" || len(names["false"]) != 9 {
-			t.Error(names)
+			t.Errorf("members by KeepLossyMembers: %v; want true for d1, and false for the nine others", names)
 		}
 	})
 }

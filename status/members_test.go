@@ -25,7 +25,7 @@ func TestReturnsAreDatedAndPublished(t *testing.T) {
 			time.Sleep(10 * time.Second)
 		}
 		if got := c.events("joined"); len(got) != 2 {
-			t.Errorf("%q", got)
+			t.Errorf("events of a member that joined twice: %q; want two", got)
 		}
 		nodetest.Tell(list, wire.Dead{Node: []byte("a"), From: []byte("b"), Incarnation: nodetest.IncarnationOf(list, "a")})
 		if e := read[status.Explanation](c, "/v1/explain?member=a"); !e.Self || !e.Since.Equal(time.Now()) || len(e.Evidence) == 0 {
@@ -35,7 +35,7 @@ func TestReturnsAreDatedAndPublished(t *testing.T) {
 			t.Errorf("the view hash counts as a setting: %+v", s)
 		}
 		if w := c.request("/v1/pair?from=a&to=b&since=never"); w.Code != http.StatusBadRequest {
-			t.Errorf("%d %s", w.Code, w.Body)
+			t.Errorf("since=never got status %d, body %s; want 400", w.Code, w.Body)
 		}
 	})
 }

@@ -41,7 +41,7 @@ func TestViewIsAskedOnlyForARequest(t *testing.T) {
 		}
 		for _, wrong := range []string{"kye=a", "key=a&n=0", "key=a&n=-1", "key=a&n=1e9", "key=a&n=NaN"} {
 			if w := c.request("/v1/view/owners?" + wrong); w.Code != http.StatusBadRequest {
-				t.Errorf("%s: %d %s", wrong, w.Code, w.Body)
+				t.Errorf("owners?%s: status %d, body %s; want 400", wrong, w.Code, w.Body)
 			}
 		}
 	})
