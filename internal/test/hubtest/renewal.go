@@ -113,8 +113,11 @@ func RenewalsAtExpiry(c *Cluster, open func(*Socket, hub.Files) memberlist.NodeA
 			c.Errorf("%s lists %v; want %s and not %s", m.Name, m.Members(), accepted.Name, refused.Name)
 		}
 	}
-	problems := refused.Status().ProblemLines
-	if !strings.Contains(problems, "key-error") || !strings.Contains(problems, "add its authority to CAFile") {
-		c.Errorf("%s reports %q; want key-error with its cause", refused.Name, problems)
+	for _, m := range []*Member{accepted, refused} {
+		for _, want := range []string{"key-error", "members with the same CAFile refuse it", "add its authority to CAFile"} {
+			if problems := m.Status().ProblemLines; !strings.Contains(problems, want) {
+				c.Errorf("%s reports %q; want %q in it", m.Name, problems, want)
+			}
+		}
 	}
 }
