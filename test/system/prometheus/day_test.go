@@ -100,7 +100,7 @@ func (f *fleet) split(alert string) {
 	f.network.Heal()
 }
 
-var sampleInRules = regexp.MustCompile(`^(memberlist_(?:members|problem|probes_total|health_score))(?:\{(.*)\})? (\S+)`)
+var sampleInRules = regexp.MustCompile(`^(memberlist_(?:members|problem|probes_total|health_score|crashes|msg_alive))(?:\{(.*)\})? (\S+)`)
 
 // run lets minutes pass. fault says that there is a cause for an alert in that time.
 func (f *fleet) run(minutes int, fault bool) {
