@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -56,6 +57,28 @@ func TestFailedMemberFiresAndIsResolved(t *testing.T) {
 
 	agent("-name b -bind 127.0.0.1:0 -join " + seed)
 	awaitFiring(t, api)
+}
+
+func TestRoutesOfTheManualKeepWhatIsOnlySlowFromPaging(t *testing.T) {
+	amtool, err := exec.LookPath("amtool")
+	if err != nil {
+		t.Skip(err)
+	}
+	manual, err := os.ReadFile("../../../docs/alerts.md")
+	must(t, err)
+	config := filepath.Join(t.TempDir(), "alertmanager.yml")
+	must(t, os.WriteFile(config, regexp.MustCompile("(?m)^route:[^`]*").Find(manual), 0o600))
+	for labels, want := range map[string]string{
+		"alertname=MemberlistTrouble severity=critical symptom=slow": "chat",
+		"alertname=MemberlistTrouble severity=critical symptom=down": "pager",
+		"alertname=MemberlistLinkSlow severity=warning":              "chat",
+		"alertname=MemberlistMembersFailed severity=warning":         "pager",
+	} {
+		args := append([]string{"config", "routes", "test", "--config.file=" + config, "--verify.receivers=" + want}, strings.Fields(labels)...)
+		if out, err := exec.Command(amtool, args...).CombinedOutput(); err != nil {
+			t.Errorf("the receiver of %s: amtool says %q (%v), want %s", labels, out, err, want)
+		}
+	}
 }
 
 func must(t *testing.T, err error) {

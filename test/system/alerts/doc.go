@@ -1,2 +1,2 @@
-// Package alerts runs the agent against a real Alertmanager. The test skips itself if that is not installed.
+// Package alerts runs the agent against a real Alertmanager. A test skips itself if that is not installed.
 package alerts
