@@ -28,7 +28,7 @@ type handlerOptions struct {
 
 func (o *handlerOptions) addFlags(fs *flag.FlagSet) {
 	o.flags = fs
-	fs.Var(&o.texts, "on", "call a program, sh:COMMAND or a URL: `[events=]target`, such as\nmember-failed,trouble=/etc/memberlist/page.sh; may be repeated;\nalertmanager:, slack:, discord: or template:FILE may stand before a URL")
+	fs.Var(&o.texts, "on", "call a program, sh:COMMAND or a URL: `[events=]target`, such as\ntrouble,recovered=/etc/memberlist/page.sh; may be repeated;\nalertmanager:, slack:, discord: or template:FILE may stand before a URL")
 	option.Time(fs, &o.Timeout, "on-timeout", 30*time.Second, time.Millisecond, option.Ever, "`time` after which a program of -on gets TERM, and KILL 5s later;\nSerf's handlers have no limit unless this is set")
 	fs.StringVar(&o.keyFile, "webhook-key-file", "", "sign what is sent to the URLs of -on with the key in this `file`")
 }

@@ -159,6 +159,32 @@ func TestTemplateOfTheManualForPagerDuty(t *testing.T) {
 	r.equal("incidents", []any{len(open), open["member-failed/web-1"], open["member-failed/@everyone"]}, []any{len(oddNames), false, true})
 }
 
+// An agent gets member-failed and member-join for each crash, and trouble and recovered once for the whole loop.
+func TestRecipesOfTheManualPageOnceForACrashLoop(t *testing.T) {
+	testkit.NeedsCheckout(t, "../../../..")
+	manual, _ := os.ReadFile("../../../../docs/alerts.md")
+	recipes := regexp.MustCompile(`-on '?(\S+)=\S*(?:page\.sh|pagerduty\.json)`).FindAllSubmatch(manual, -1)
+	if len(recipes) != 2 {
+		t.Fatalf("the manual has %d recipes that page, want 2: a script and PagerDuty", len(recipes))
+	}
+	for _, recipe := range recipes {
+		r := newRig(t, string(recipe[1])+"=http://h")
+		finding := status.Event{Finding: &linkmap.Finding{ID: "host a", Symptom: linkmap.Down}}
+		r.Handle(Event{Kind: "trouble", Event: finding}, "self", nil)
+		for range 3 {
+			r.sendMember(serf.EventMemberFailed, "a")
+			r.sendMember(serf.EventMemberJoin, "a")
+		}
+		r.Handle(Event{Kind: "recovered", Event: finding}, "self", nil)
+		r.Close(time.Hour)
+		var sent []string
+		for _, p := range r.posts["h"] {
+			sent = append(sent, p.Kind)
+		}
+		r.equal("events sent by "+string(recipe[0]), sent, "[trouble recovered]")
+	}
+}
+
 func TestTemplateIsFilledOnce(t *testing.T) {
 	const template = `{"a": {"n": "{{ .Name }}"}, "t": "{{.Tags.my-tag}}{{.Tags.none}}", "ok": {{.Resolved}}{{if .Resolved}}, "k": "$1 {{.Key}}"{{end}}}`
 	for kind, want := range map[string]string{
