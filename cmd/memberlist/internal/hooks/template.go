@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/usertext"
+	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/status"
 )
 
@@ -34,10 +35,15 @@ func fieldsOf(e *Event) map[string]string {
 	if len(key) > maxKey {
 		key = fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
 	}
+	severity := "critical"
+	if alertOf[e.Kind] == "link-slow" || e.Finding != nil && e.Finding.Symptom == linkmap.Slow {
+		severity = "warning"
+	}
 	return map[string]string{
 		".Event": e.Kind, ".Time": e.Time.UTC().Format(time.RFC3339), ".Observer": e.Observer, ".Cluster": e.cluster,
 		".Name": e.Name, ".Addr": e.Addr, ".Topic": e.Topic, ".Payload": e.Payload, ".Text": e.Text,
 		".Summary": shorten(e.summary(), maxSummary), ".Key": key, ".Resolved": strconv.FormatBool(e.endsAlert()),
+		".Severity": severity,
 	}
 }
 

@@ -185,6 +185,25 @@ func TestRecipesOfTheManualPageOnceForACrashLoop(t *testing.T) {
 	}
 }
 
+func TestTemplateOfTheManualMakesWhatIsOnlySlowAWarning(t *testing.T) {
+	testkit.NeedsCheckout(t, "../../../..")
+	manual, _ := os.ReadFile("../../../../docs/alerts.md")
+	template := string(regexp.MustCompile("(?s)\\{\"routing_key\"[^`]*").Find(manual))
+	for event, want := range map[string]string{
+		"trouble slow": "warning", "recovered slow": "warning", "link-slow": "warning", "link-ok": "warning",
+		"trouble loss": "critical", "trouble down": "critical", "member-failed": "critical",
+	} {
+		kind, symptom, hasFinding := strings.Cut(event, " ")
+		e := &Event{Kind: kind}
+		if hasFinding {
+			e.Finding = &linkmap.Finding{Symptom: linkmap.Symptom(symptom)}
+		}
+		if body, err := fill(template, e); !strings.Contains(string(body), `"severity": "`+want+`"`) {
+			t.Errorf("%s: body = %s, error = %v; want the severity %s", event, body, err, want)
+		}
+	}
+}
+
 func TestTemplateIsFilledOnce(t *testing.T) {
 	const template = `{"a": {"n": "{{ .Name }}"}, "t": "{{.Tags.my-tag}}{{.Tags.none}}", "ok": {{.Resolved}}{{if .Resolved}}, "k": "$1 {{.Key}}"{{end}}}`
 	for kind, want := range map[string]string{
