@@ -40,6 +40,20 @@ func TestAlertRules(t *testing.T) {
 	must(t, command(t, "promtool", "test", "rules", "testdata/rules_test.yml").Run())
 }
 
+// A rate needs two samples. With its default settings, Grafana makes $__rate_interval as short as a minute.
+func TestScrapeJobOfTheManualSuitsTheDashboard(t *testing.T) {
+	manual, err := os.ReadFile("../../../docs/alerts.md")
+	must(t, err)
+	interval := time.Minute // Prometheus's default
+	if found := regexp.MustCompile(`scrape_interval: (\w+)`).FindSubmatch(manual); found != nil {
+		interval, err = time.ParseDuration(string(found[1]))
+		must(t, err)
+	}
+	if want := time.Minute / 4; interval > want {
+		t.Errorf("the manual's job scrapes every %v, want at most %v, as Grafana assumes", interval, want)
+	}
+}
+
 // A real Prometheus scrapes four agents in two racks. Then one rack is killed.
 func TestEveryQueryOfTheDashboardReturnsData(t *testing.T) {
 	t.Parallel()
