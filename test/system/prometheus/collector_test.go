@@ -56,7 +56,19 @@ func TestAlertsAndDashboardWorkOnTheCollector(t *testing.T) {
 		_, err = list.Join([]string{lists[0].LocalNode().Address()})
 		must(t, err)
 	}
-	web := startPrometheus(t, targets)
+	// A member on its own has a problem for the dashboard to show: it has a key, and accepts plaintext.
+	c := memberlist.DefaultLANConfig()
+	c.BindAddr = "127.0.0.1"
+	c.BindPort = 0
+	c.LogOutput = io.Discard
+	c.SecretKey = make([]byte, 16)
+	c.GossipVerifyIncoming = false
+	lone, err := memberlist.Create(c)
+	must(t, err)
+	defer lone.Shutdown()
+	server := httptest.NewServer(handlerOf(promcollector.New(lone)))
+	defer server.Close()
+	web := startPrometheus(t, append(targets, server.Listener.Addr().String()))
 	awaitData(t, web, "count(memberlist_udp_received > 0) == 4")
 	awaitData(t, web, "count(memberlist_map_rtt_seconds) >= 4")
 	lists[2].Shutdown()

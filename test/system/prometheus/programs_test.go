@@ -54,7 +54,7 @@ func TestScrapeJobOfTheManualSuitsTheDashboard(t *testing.T) {
 	}
 }
 
-// A real Prometheus scrapes four agents in two racks. Then one rack is killed.
+// A real Prometheus scrapes four agents in two racks, and one that cannot join. Then one rack is killed.
 func TestEveryQueryOfTheDashboardReturnsData(t *testing.T) {
 	t.Parallel()
 	address := func() string { return fmt.Sprint("127.0.0.1:", testkit.FreePort(t)) }
@@ -66,7 +66,10 @@ func TestEveryQueryOfTheDashboardReturnsData(t *testing.T) {
 		flags := fmt.Sprintf("agent -name n%d -tag rack=r%d -bind %s -join %s -http %s -map always -socket off", i, i/2, bind, seed, targets[i])
 		agents = append(agents, program.Start(t, command(t, program.Agent(), strings.Fields(flags)...)))
 	}
-	web := startPrometheus(t, targets)
+	lone := address()
+	flags := fmt.Sprintf("agent -name lone -bind %s -join %s -http %s -socket off", address(), address(), lone)
+	program.Start(t, command(t, program.Agent(), strings.Fields(flags)...))
+	web := startPrometheus(t, append(targets, lone))
 
 	awaitData(t, web, "count(memberlist_map_rtt_seconds) >= 8")
 	agents[2].Kill()
@@ -76,6 +79,12 @@ func TestEveryQueryOfTheDashboardReturnsData(t *testing.T) {
 	}
 	awaitData(t, web, `ALERTS{alertname="MemberlistMembersFailed"}`)
 	awaitData(t, web, `ALERTS{alertname="MemberlistTrouble", where="r1"}`)
+}
+
+func TestDashboardShowsProblems(t *testing.T) {
+	if queries := strings.Join(dashboardQueries(t), "\n"); !strings.Contains(queries, "memberlist_problem{") {
+		t.Errorf("the dashboard has these queries, want one for memberlist_problem:\n%s", queries)
+	}
 }
 
 // startPrometheus returns the address of a server that scrapes these targets, and has the shipped rules.
