@@ -51,7 +51,7 @@ func TestFailedMemberFiresAndIsResolved(t *testing.T) {
 	must(t, err)
 	answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		t.Fatal(answer.Status)
+		t.Fatalf("Alertmanager answers the POST of an alert with %s, want 200 OK", answer.Status)
 	}
 	awaitFiring(t, api, failed)
 

@@ -63,8 +63,15 @@ func TestObstaclesOfLines(t *testing.T) {
 		"/":               "is a folder",
 	} {
 		h, err := Parse(OfSerf("user=" + line))
-		if got := h.Obstacle(); err != nil || (got == nil) != (want == "") || !strings.Contains(fmt.Sprint(got), want) || strings.Contains(fmt.Sprint(got), "SECRET") {
-			t.Errorf("%s: got %v and %v, want %q", line, err, got, want)
+		if err != nil {
+			t.Errorf("Parse(%q) = %v, want no error", line, err)
+		}
+		got := h.Obstacle()
+		if (got == nil) != (want == "") || !strings.Contains(fmt.Sprint(got), want) {
+			t.Errorf("the obstacle of %q is %v, want %q (empty for none)", line, got, want)
+		}
+		if strings.Contains(fmt.Sprint(got), "SECRET") {
+			t.Errorf("the obstacle of %q is %v, want it without the secret", line, got)
 		}
 	}
 	if err := (Handler{command: []string{"/no/sh", "-c", "true"}, line: "true"}).Obstacle(); !strings.Contains(fmt.Sprint(err), "no shell") {

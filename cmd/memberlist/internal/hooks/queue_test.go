@@ -100,7 +100,7 @@ func TestOrderAndLossesOfAQueue(t *testing.T) {
 			out = append(out, e.Kind+":"+e.Name)
 		}
 		if strings.Join(out, " ") != tt.out {
-			t.Errorf("%+v: %q", tt, out)
+			t.Errorf("a queue of size %d with alertsFirst = %v holds %q after %q, want %q", tt.size, tt.alertsFirst, strings.Join(out, " "), tt.in, tt.out)
 		}
 	}
 }
