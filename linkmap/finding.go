@@ -21,7 +21,7 @@ type Finding struct {
 	Other []Place `json:"other,omitempty"`
 
 	// Since is when the first member failed, if the symptom is Down. Otherwise it is when the map
-	// noticed the fault, which may have begun earlier.
+	// noticed the fault, or the time of its earliest evidence. The fault may have begun earlier.
 	Since time.Time `json:"since"`
 
 	Samples   int       `json:"samples"`             // how many probes Loss or RTT is computed from
