@@ -220,7 +220,7 @@ func TestKeyFileThatIsOpenToAllIsNamedOnce(t *testing.T) {
 		for want := range 2 {
 			time.Sleep(time.Hour + time.Second)
 			if n := strings.Count(lines.Text(), path+" is open to all users"); n != want {
-				t.Errorf("%d warnings, want %d", n, want)
+				t.Errorf("%d warnings that the key file is open to all users, want %d", n, want)
 			}
 			os.Chmod(path, 0o644)
 		}

@@ -425,7 +425,7 @@ func TestSetLinkPrecedence(t *testing.T) {
 		n.SetLink("b", "a", faults{Loss: 1})
 		n.ResetLink("a", "b")
 		if got := took(); got != 4*time.Second {
-			t.Errorf("after ResetLink: took %v", got)
+			t.Errorf("after ResetLink from a to b: a packet took %v, want 4s, as without that link's faults", got)
 		}
 	})
 }

@@ -75,7 +75,7 @@ func TestAdviceForAPrivateKeyThatAllCanRead(t *testing.T) {
 			os.Chmod("private.key", mode)
 			for _, line := range []string{"identity private.key", "authority -private-key private.key a " + public} {
 				if out := c.check(line, exitOK); strings.Contains(out, "chmod 600") != want {
-					t.Errorf("%s with mode %o: %s", line, mode, out)
+					t.Errorf("%s with mode %o: advises chmod 600 = %v, want %v; the output:\n%s", line, mode, !want, want, out)
 				}
 			}
 		}

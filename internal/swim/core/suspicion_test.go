@@ -40,7 +40,8 @@ func TestSuspicionCountsEachAccuserOnce(t *testing.T) {
 		isNew bool
 	}{{"a", false}, {"b", true}, {"b", false}, {"a", false}, {"c", true}, {"d", false}} {
 		if got := s.confirm(tt.from); got != tt.isNew {
-			t.Errorf("confirm(%s) = %v, want %v", tt.from, got, tt.isNew)
+			t.Errorf("%s counts as a new confirmation = %v, want %v; the accuser is %s, and the confirmers are now %v",
+				tt.from, got, tt.isNew, s.accuser, s.confirmers)
 		}
 	}
 	if len(s.confirmers) != 2 {

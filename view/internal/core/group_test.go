@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -72,7 +73,7 @@ func outcomes[T comparable](t *testing.T, prepare func(*group), ask func(*group)
 			prepare(g)
 			change(g)
 			if got := ask(g); got != want {
-				t.Errorf("%s: got %v, want %v", name, got, want)
+				t.Errorf("case %q: the outcome is %q, want %q", name, fmt.Sprint(got), fmt.Sprint(want))
 			}
 		}
 	}

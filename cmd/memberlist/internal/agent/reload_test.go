@@ -64,7 +64,7 @@ func TestAgentWarnsOfSecretsThatDoNotProtect(t *testing.T) {
 		a.token = "leaked" // as with -http
 		a.hangUp <- syscall.SIGHUP
 		if strings.Count(a.text(), "WARN") != 1 {
-			t.Errorf("want one warning:\n%s", a.text())
+			t.Errorf("want one warning, about a secret that is open to all users:\n%s", a.text())
 		}
 		a.shows("open to all users", "file=keys")
 		writeIn(t, ".", "rpc", "new")
