@@ -226,7 +226,7 @@ const unreachedProbes = 12
 func (e *examination) packets(c *core.Condition) (explainsStreams bool) {
 	s := &e.status
 	unreached := !c.Deaf && c.OnlyStreams && !e.report.Connections.ReachedWithin(unreachedProbes*c.ProbeInterval)
-	s.Unreachable = unreached && e.report.AccusedLately() // readiness probes use this field, so it needs more evidence
+	s.Unreachable = unreached && e.report.RecentlySuspected() // readiness probes use this field, so it needs more evidence
 	switch {
 	case c.Loss.Percent > 0:
 		e.add(problem.PacketLoss, "it "+Evidence{Kind: EvidenceLossy, From: human.Name(c.Loss.By), N: c.Loss.Percent}.String()+", so other members list it as failed")

@@ -103,9 +103,9 @@ func (m *Ack) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	return c.b, !c.lost
 }
 
-// canonicalAccusation reads the fields that suspect and dead have in common. c is behind the
+// canonicalSuspectOrDead reads the fields that suspect and dead have in common. c is behind the
 // header of the map.
-func canonicalAccusation(c cursor) (incarnation uint32, node, from, rest []byte, ok bool) {
+func canonicalSuspectOrDead(c cursor) (incarnation uint32, node, from, rest []byte, ok bool) {
 	from, c = c.key("\xa4From").bytes()
 	incarnation, c = c.key("\xabIncarnation").uint32()
 	node, c = c.key("\xa4Node").bytes()

@@ -99,7 +99,7 @@ func (m *Suspect) Decode(b []byte) (rest []byte, err error) {
 		c = cursor{b: b}.key(endedHeader)
 	}
 	var ok bool
-	m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(c)
+	m.Incarnation, m.Node, m.From, rest, ok = canonicalSuspectOrDead(c)
 	if ok {
 		return rest, nil
 	}
@@ -114,7 +114,7 @@ func (m *Dead) Decode(b []byte) (rest []byte, err error) {
 		c = cursor{b: b}.key(endedHeader)
 	}
 	var ok bool
-	m.Incarnation, m.Node, m.From, rest, ok = canonicalAccusation(c)
+	m.Incarnation, m.Node, m.From, rest, ok = canonicalSuspectOrDead(c)
 	if ok {
 		m.Sig = nil
 		return rest, nil

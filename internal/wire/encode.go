@@ -91,7 +91,7 @@ func (m Suspect) Append(dst []byte) []byte {
 	} else {
 		dst = append(dst, byte(TypeSuspect), fixMap|3)
 	}
-	return appendAccusation(dst, m.Incarnation, m.Node, m.From)
+	return appendSuspectOrDead(dst, m.Incarnation, m.Node, m.From)
 }
 
 func (m Dead) Append(dst []byte) []byte {
@@ -101,14 +101,14 @@ func (m Dead) Append(dst []byte) []byte {
 	} else {
 		dst = append(dst, byte(TypeDead), fixMap|fields)
 	}
-	dst = appendAccusation(dst, m.Incarnation, m.Node, m.From)
+	dst = appendSuspectOrDead(dst, m.Incarnation, m.Node, m.From)
 	if len(m.Sig) > 0 {
 		dst = appendBytes(append(dst, "\xa3Sig"...), m.Sig)
 	}
 	return dst
 }
 
-func appendAccusation(dst []byte, incarnation uint32, node, from []byte) []byte {
+func appendSuspectOrDead(dst []byte, incarnation uint32, node, from []byte) []byte {
 	dst = appendString(append(dst, "\xa4From"...), from)
 	dst = appendUint(append(dst, "\xabIncarnation"...), incarnation)
 	return appendString(append(dst, "\xa4Node"...), node)

@@ -41,7 +41,7 @@ type Reporter struct {
 
 	// In Unix nanoseconds.
 	refusedAt atomic.Int64
-	accused   atomic.Int64 // when this node last refuted an accusation
+	refutedAt atomic.Int64 // when this node last refuted an accusation
 }
 
 // New returns the Reporter of a node that starts now.
@@ -49,8 +49,8 @@ func New(settings Settings, log *logs.Logger, meter *meter.Meter, l *life.Life) 
 	return &Reporter{Log: log, Meter: meter, settings: settings, life: l, created: time.Now()}
 }
 
-// AccusedLately reports whether this node has lately refuted an accusation.
-func (r *Reporter) AccusedLately() bool { return r.recently(&r.accused, time.Now()) }
+// RecentlySuspected reports whether this node has lately refuted an accusation.
+func (r *Reporter) RecentlySuspected() bool { return r.recently(&r.refutedAt, time.Now()) }
 
 // RefusedIdentity returns the member whose identity was refused last, if that was lately.
 func (r *Reporter) RefusedIdentity() (name string, ok bool) {

@@ -54,7 +54,7 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 		if e.From == "alive" {
 			r.Log.Write(logs.RefutedAlive, e.Node)
 		} else {
-			r.accused.Store(began.UnixNano())
+			r.refutedAt.Store(began.UnixNano())
 			r.Log.Write(logs.Refuted, e.From, e.Node)
 		}
 	case swim.TraceRejoined:
@@ -146,7 +146,7 @@ func (r *Reporter) reportLostPackets(member string, now time.Time, t Table) {
 	}
 	if slices.Contains(t.CutOffBySealing(), member) {
 		r.Log.Write(logs.OldSealingMember, member)
-	} else if r.recently(&r.accused, now) && !r.Connections.ReachedWithin(r.settings.PushPullInterval()) {
+	} else if r.recently(&r.refutedAt, now) && !r.Connections.ReachedWithin(r.settings.PushPullInterval()) {
 		r.Log.Write(logs.Unreachable, r.settings.Address())
 	} else if now.Sub(r.created) > timeToHear(r.settings.PushPullInterval()) {
 		r.Log.Write(logs.NoPackets, member)

@@ -38,23 +38,23 @@ func TestCheckNotices(t *testing.T) {
 			editDetails(b, func(r details) details { r.suspicion = &suspicion{}; return r })
 		}, "with suspicion true"},
 		{"suspicion without deadline", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
+			s.suspect(now, b, suspectMsg{incarnation: 1, from: "c"})
 			s.timers.Remove(&detailsOf(b).suspicion.timer)
 		}, "no deadline of its own"},
 		{"suspicion too short", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
+			s.suspect(now, b, suspectMsg{incarnation: 1, from: "c"})
 			s.timers.Set(protocolStart, &detailsOf(b).suspicion.timer, now.Add(time.Second))
 		}, "not at its deadline"},
 		{"suspicion too long", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
+			s.suspect(now, b, suspectMsg{incarnation: 1, from: "c"})
 			s.timers.Set(protocolStart, &detailsOf(b).suspicion.timer, now.Add(time.Hour))
 		}, "not at its deadline"},
 		{"too many accusers", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
+			s.suspect(now, b, suspectMsg{incarnation: 1, from: "c"})
 			detailsOf(b).suspicion.confirmers = make([]string, 5)
 		}, "counts 5 of 0 accusers"},
 		{"last look lost", func(s *Core, now time.Time, b *member) {
-			s.suspect(now, b, accusation{incarnation: 1, from: "c"})
+			s.suspect(now, b, suspectMsg{incarnation: 1, from: "c"})
 			s.startFinalProbe(now, b)
 			detailsOf(b).suspicion.finalProbe = &finalProbe{livenessCheck: livenessCheck{member: b}}
 		}, "final probe of \"b\" is lost"},

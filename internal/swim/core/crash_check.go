@@ -195,7 +195,7 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 		a.testify(c, now)
 	}
 	a.tried = now
-	c.pingAccused(a.member, a.seq)
+	c.pingSuspect(a.member, a.seq)
 	a.pingOverStream(c, now, now.Add(2*a.timeout), a)
 	a.schedule(c, now)
 }
@@ -208,7 +208,7 @@ func (a *crashCheck) testify(c *Core, now time.Time) {
 	}
 	a.witness = true
 	m := a.member
-	c.suspect(now, m, accusation{incarnation: a.incarnation, from: c.p.Name, witness: true})
+	c.suspect(now, m, suspectMsg{incarnation: a.incarnation, from: c.p.Name, witness: true})
 	near, beyond := c.survivingNeighbours(now)
 	report := wire.Suspect{Incarnation: a.incarnation, Node: wire.Bytes(m.Name()), From: wire.Bytes(c.p.Name), Ended: true}
 	for _, to := range append(near, beyond...) {
@@ -228,8 +228,8 @@ func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 		found := 0
 		for i, m := range c.neighbours(nil, now, direction, c.p.Wires+maxCrashChecks) {
 			a := c.crashChecks.about(m)
-			accused := a != nil && a.witness
-			if accused || found == c.p.Wires {
+			witnessed := a != nil && a.witness
+			if witnessed || found == c.p.Wires {
 				continue
 			}
 			found++

@@ -53,7 +53,7 @@ func (d *deathCheck) onTimer(c *Core, now time.Time) {
 		if d.refused {
 			sp.endsBy = swim.MaxTime(now, sp.start.Add(c.p.RestartTolerance))
 		}
-		c.suspect(now, m, accusation{incarnation: m.Incarnation(), from: c.p.Name})
+		c.suspect(now, m, suspectMsg{incarnation: m.Incarnation(), from: c.p.Name})
 		c.awaitEnd(now, m)
 	}
 }

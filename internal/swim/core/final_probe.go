@@ -59,7 +59,7 @@ func (c *Core) streamWait(now time.Time, m *member) time.Duration {
 	mayAnswer := len(sp.confirmers) < max(1, sp.k) || sp.spared > 0
 	earlyVerdict := sp.declaredDead && now.Before(sp.earliestVerdict(&c.p))
 	needsOwnProof := mayAnswer || earlyVerdict || c.keyed(m) // no liar may remove a member with a key that answers
-	dialsAtOnce := mayHaveCrashed || needsOwnProof || sp.accusedBy(c.p.Name)
+	dialsAtOnce := mayHaveCrashed || needsOwnProof || sp.suspectedBy(c.p.Name)
 	if dialsAtOnce || !c.p.PingsOverStream(&m.Record().Node) {
 		return 0
 	}
@@ -174,14 +174,14 @@ const maxVerdictWait = 10 * time.Second
 func (l *finalProbe) onTimer(c *Core, now time.Time) {
 	m := l.member
 	if now.Before(l.streamAt) {
-		c.pingAccused(m, l.seq)
+		c.pingSuspect(m, l.seq)
 		c.timers.Set(now, &l.timer, l.streamAt)
 		return
 	}
 	l.streamAt = time.Time{}
 	end := detailsOf(m).suspicion.timer.At()
 	if l.stream != 0 || !c.p.PingsOverStream(&m.Record().Node) {
-		c.pingAccused(m, l.seq)
+		c.pingSuspect(m, l.seq)
 	} else {
 		l.pingOverStream(c, now, now.Add(min(end.Sub(now), c.p.ProbeTimeout)), l)
 		if halfway := l.began.Add(l.timeout / 2); now.Before(halfway) {

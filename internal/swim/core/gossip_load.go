@@ -136,18 +136,18 @@ func (c *Core) leadingClass(first table.Class) table.Class {
 	ownMetaChange := c.self != nil && c.self.Update != nil && c.announcedMetaChange()
 	for _, class := range gossip.InOrder(first) {
 		n := c.gossip.Of(class).Len()
-		onlyOwnMetaChange := n == 1 && class == gossip.Accusation && ownMetaChange
+		onlyOwnMetaChange := n == 1 && class == gossip.Suspicion && ownMetaChange
 		if n > 0 && !onlyOwnMetaChange {
 			return class
 		}
 	}
-	return gossip.Accusation
+	return gossip.Suspicion
 }
 
 // announcedMetaChange reports whether the last update about this node is an ordinary metadata change. It is not
 // if the node is leaving, or was accused less than a ProbeInterval before.
 func (c *Core) announcedMetaChange() bool {
-	return !c.leaving && c.own.announced.Sub(c.own.accusedAt) > c.p.ProbeInterval
+	return !c.leaving && c.own.announced.Sub(c.own.suspectedAt) > c.p.ProbeInterval
 }
 
 // fillByClass takes the place of takeUpdates under load. It fills the last datagram, which is empty and goes to m, with updates
@@ -198,10 +198,10 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 // its class, because the change must now refute the accusation at all members.
 func (c *Core) classOf(n *update) table.Class {
 	e := n.About.Update
-	refutationQueued := e != nil && e.Value.Class == gossip.Accusation && e.Value.Kind == wire.TypeAlive
+	refutationQueued := e != nil && e.Value.Class == gossip.Suspicion && e.Value.Kind == wire.TypeAlive
 	replacesRefutation := n.Class == gossip.MetaChange && refutationQueued
 	if n.About == c.self || replacesRefutation {
-		return gossip.Accusation
+		return gossip.Suspicion
 	}
 	return n.Class
 }

@@ -149,7 +149,7 @@ func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknow
 // as soon as without this saving. With limit/3 it takes a second longer.
 const newcomerSaving = 7
 
-func suspectUpdate(m *member, a accusation) update {
+func suspectUpdate(m *member, a suspectMsg) update {
 	return update{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: backport.New(a.from), Witness: a.witness}
 }
 
@@ -160,7 +160,7 @@ func suspectUpdate(m *member, a accusation) update {
 // and starts with its number of transmissions if that is lower.
 //
 // A further witness gets no quick rounds. It has told the other witnesses directly, and their verdict is about to follow.
-func (c *Core) queueConfirmation(now time.Time, m *member, a accusation) {
+func (c *Core) queueConfirmation(now time.Time, m *member, a suspectMsg) {
 	headStart := 0
 	if c.p.Has(swim.MechQuietConfirm) {
 		headStart = c.pacer.TransmitLimit() / 2
@@ -205,7 +205,7 @@ func deadUpdate(m *member, from string) update {
 // bytes they take. An update that has now been sent limit times leaves the queue, and its ticket
 // completes. For empty see transmit.Queue.Next. Under load takeUpdates takes only accusations.
 func (c *Core) takeUpdates(room, limit int, empty bool) (used int) {
-	queue := c.gossip.Of(gossip.Accusation)
+	queue := c.gossip.Of(gossip.Suspicion)
 	chosen, _ := queue.Next(wire.CompoundPartLen, room, empty)
 	for e := chosen; e != nil; e = e.Next {
 		used += wire.CompoundPartLen + addUpdate(c.fx, &e.Value, false)

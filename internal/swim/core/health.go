@@ -68,8 +68,8 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 	}
 	// If m is accused already, this must not use up the next accusation.
 	sp := detailsOf(m).suspicion
-	accusedAlready := sp != nil && sp.accusedBy(c.p.Name)
-	if accusedAlready || c.health.MayAccuse(now) {
+	suspectedAlready := sp != nil && sp.suspectedBy(c.p.Name)
+	if suspectedAlready || c.health.AllowSuspicion(now) {
 		return false
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TraceWithheld, Node: m.Name()})
@@ -77,8 +77,8 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 	return true
 }
 
-// accusationEnded notes how the suspicion of m has ended, if there is one.
-func (c *Core) accusationEnded(now time.Time, m *member, died bool) {
+// suspicionEnded notes how the suspicion of m has ended, if there is one.
+func (c *Core) suspicionEnded(now time.Time, m *member, died bool) {
 	sp := detailsOf(m).suspicion
 	if sp != nil && !died && len(sp.witnesses) == 0 { // with witnesses it is a restart
 		c.doubtRoundTrip(now, m, sp)

@@ -10,7 +10,7 @@ import (
 func TestASuspicionIsPutOffWithinBounds(t *testing.T) {
 	s, now := crowdedCore(2, nil)
 	accused := s.table.Named("m1")
-	s.suspect(now, accused, accusation{incarnation: 1, from: s.p.Name})
+	s.suspect(now, accused, suspectMsg{incarnation: 1, from: s.p.Name})
 	sp := detailsOf(accused).suspicion
 	due, deafFor := sp.deadline(), time.Second
 	for i := 1; i <= 2*maxPutOff*int(sp.min/deafFor); i++ {

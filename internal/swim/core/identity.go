@@ -325,9 +325,9 @@ func (c *Core) recordReachable(now time.Time, a *wire.Alive, room int64) bool {
 	return c.reachable(now, a.Incarnation, room)
 }
 
-// accusedIncarnation returns the incarnation at which an accusation of m counts. Accusations are not signed, so
+// suspectedIncarnation returns the incarnation at which an accusation of m counts. Accusations are not signed, so
 // they cannot raise the incarnation of a member with a key.
-func (c *Core) accusedIncarnation(m *member, incarnation uint32) uint32 {
+func (c *Core) suspectedIncarnation(m *member, incarnation uint32) uint32 {
 	if c.keyed(m) {
 		return min(incarnation, m.Incarnation())
 	}

@@ -95,7 +95,7 @@ func (c *Core) SpreadPushPulls(now time.Time) {
 
 // ForgetUpdates drops all updates that wait to be gossiped.
 func (c *Core) ForgetUpdates() {
-	c.removeUpdates(gossip.Accusation, 0)
+	c.removeUpdates(gossip.Suspicion, 0)
 	c.gossip.Trim() // the queue was empty before the last entries were freed
 }
 

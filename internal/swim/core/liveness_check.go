@@ -25,7 +25,7 @@ func (l *livenessCheck) start(c *Core, now time.Time, m *member, owner pingOwner
 	}
 	l.timeout = max(l.timeout, c.slowestAck(m))
 	c.begin(&l.ping, owner)
-	c.pingAccused(m, l.seq)
+	c.pingSuspect(m, l.seq)
 }
 
 // earlyStream returns how long a check that expects a crash waits for an ack before it tries a
@@ -41,8 +41,8 @@ func (l *livenessCheck) pingOverStream(c *Core, now time.Time, deadline time.Tim
 	}
 }
 
-// pingAccused pings m. If m is suspect, the ping carries the accusation or the verdict.
-func (c *Core) pingAccused(m *member, seq uint32) {
+// pingSuspect pings m. If m is suspect, the ping carries the accusation or the verdict.
+func (c *Core) pingSuspect(m *member, seq uint32) {
 	switch sp := detailsOf(m).suspicion; {
 	case sp == nil:
 		c.sendPing(&m.Record().Node, seq)

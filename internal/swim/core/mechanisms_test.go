@@ -295,7 +295,7 @@ func TestTheGoneHaveAStandIn(t *testing.T) {
 		m := s.coordinatedTarget(now, s.self)
 		want := []string{m.Name()}
 		for range suspects {
-			s.suspect(now, m, accusation{incarnation: 1, from: "accuser"})
+			s.suspect(now, m, suspectMsg{incarnation: 1, from: "accuser"})
 			m = s.coordinatedTarget(now, m)
 		}
 		if suspects > 0 {
@@ -338,7 +338,7 @@ func TestPassingOnIsBounded(t *testing.T) {
 			s.handleAlive(now, testkit.Alive(fmt.Sprint("m", i), 1, byte(10+i)))
 		}
 		for i := range tt.suspects {
-			s.suspect(now, s.table.After(s.self, 1+i), accusation{incarnation: 1, from: "accuser"})
+			s.suspect(now, s.table.After(s.self, 1+i), suspectMsg{incarnation: 1, from: "accuser"})
 		}
 		if tt.refutes {
 			s.health.Refuted(now)

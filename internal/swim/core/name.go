@@ -122,7 +122,7 @@ func (f *oldAddressCheck) keyAllows(c *Core, a *wire.Alive) bool {
 // The first claim begins an unanswered probe anew if poor health has made it long.
 func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, first bool) {
 	switch r := detailsOf(m); {
-	case r.suspicion != nil && r.suspicion.accusedBy(c.p.Name):
+	case r.suspicion != nil && r.suspicion.suspectedBy(c.p.Name):
 		if r.suspicion.finalProbe == nil {
 			c.awaitEnd(now, m) // the claim shortens the suspicion
 		}

@@ -75,22 +75,22 @@ func (c *Core) encodeAck(now time.Time, listed *member, m *wire.Ping, payload []
 // tellWithAck sends what a member should learn together with the ack for its ping: accusations,
 // this node's leave message or refutation, and gossip.
 func (c *Core) tellWithAck(now time.Time, member *member) {
-	c.accuse(member)
+	c.attachStateOf(member)
 	c.tellVerdict(now, member)
 	if c.ownLeave != nil {
 		c.ownLeave.pingedBy(now, member, c.fx)
 	}
-	justAccused := c.own.accusedAt.Equal(now) // the same packet brought an accusation
-	if justAccused && !c.leaving && !c.tellLater(member.Endpoint()) {
+	justSuspected := c.own.suspectedAt.Equal(now) // the same packet brought an accusation
+	if justSuspected && !c.leaving && !c.tellLater(member.Endpoint()) {
 		c.attachOrSend(member, c.appendSelf(c.fx.Buf))
 	} else if (c.gossip.Len() > 0 || c.p.UserGossip) && c.mayTell(now, member) {
 		c.fill()
 	}
 }
 
-// accuse adds to the ack for m what this node believes about m, unless m is alive here.
+// attachStateOf adds to the ack for m what this node believes about m, unless m is alive here.
 // So m can refute at once, even when the update about its death is no longer gossiped.
-func (c *Core) accuse(m *member) {
+func (c *Core) attachStateOf(m *member) {
 	if !c.p.Has(swim.MechTellAccused) {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 // ownUpdates is what was said about this node lately.
 type ownUpdates struct {
 	announced     time.Time // when this node last gossiped about itself
-	accusedAt     time.Time // when this node last heard an accusation of itself
+	suspectedAt   time.Time // when this node last heard an accusation of itself
 	toldSealing   time.Time // when an ack in version 1 last carried the record of this node
 	meta          []byte    // in the last announcement
 	announceAgain bool      // the last announcement reached no member
@@ -39,7 +39,7 @@ func (c *Core) planRepeat(now time.Time) {
 // repeatOwnUpdate sends this node's last update to a few more members, unless gossip is still sending it.
 func (c *Core) repeatOwnUpdate(now time.Time) {
 	c.planRepeat(now)
-	atLimit := roomAbove(now, c.incarnation) < refuteRoom // each copy could then hide a crash for a second: see keepAccusable
+	atLimit := roomAbove(now, c.incarnation) < refuteRoom // each copy could then hide a crash for a second: see keepSuspectable
 	spreadAlready := c.pacer.Loaded() && !c.leaving       // by the pauses between rounds, and extra push/pulls follow
 	if c.self.Update != nil || atLimit || spreadAlready {
 		return
@@ -95,14 +95,14 @@ func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
 	} else {
 		c.trace(swim.TraceEvent{Kind: swim.TraceRefuted, Node: from, From: kind})
 	}
-	c.own.accusedAt = now
+	c.own.suspectedAt = now
 	c.announce(now)
 }
 
 // mayBeSuccessor reports whether this node may be about to refute the crash of an earlier process. Then it skips
 // incarnations, because the witnesses must not take its metadata for a late update: see brokenWireCounts and SuccessorStep.
 func (c *Core) mayBeSuccessor(now time.Time) bool {
-	return c.own.accusedAt.IsZero() && c.justStarted(now) && c.keepsWires()
+	return c.own.suspectedAt.IsZero() && c.justStarted(now) && c.keepsWires()
 }
 
 // renew raises this node's incarnation above its present value and above the given one,
@@ -120,7 +120,7 @@ func (c *Core) renew(above uint32) bool {
 	return true
 }
 
-// oldAccusation handles an accusation that m has refuted already. If m is this node, the
+// handleOutdatedMsg handles an accusation that m has refuted already. If m is this node, the
 // accuser has missed every copy of the refutation, and will declare this node dead. The
 // other members have heard the refutation and do not pass it on again. So this node
 // gossips it again, with the same incarnation, and sends it to the accuser directly.
@@ -132,11 +132,11 @@ func (c *Core) renew(above uint32) bool {
 //
 // But a member that sends the accusation and a ping in one packet is waiting for the refutation.
 // It gets that with the ack.
-func (c *Core) oldAccusation(now time.Time, m *member, accuser []byte) {
+func (c *Core) handleOutdatedMsg(now time.Time, m *member, accuser []byte) {
 	if m != c.self || c.leaving || !c.p.Has(swim.MechRefuteAgain) {
 		return
 	}
-	c.own.accusedAt = now
+	c.own.suspectedAt = now
 	if m.Update != nil || now.Sub(c.own.announced) < c.p.ProbeInterval {
 		return
 	}

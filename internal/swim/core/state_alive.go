@@ -31,7 +31,7 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	}
 	if m != c.self {
 		c.reconcile.Stale.HeardOf(m.Name())
-		c.keepAccusable(now, a)
+		c.keepSuspectable(now, a)
 	}
 	port := c.p.PortOf(a.Port)
 	switch moved := swim.AddrPort(a.Addr, port) != m.Addr(); {
@@ -93,7 +93,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 		c.dropped(reason.TooManyNewcomers)
 		return
 	}
-	c.keepAccusable(now, a)
+	c.keepSuspectable(now, a)
 	c.reconcile.NoteReturn(a)
 	// c.unknown can serve every newcomer, because alive replaces it at once.
 	c.unknown = swim.Record{Node: swim.Node{Name: string(a.Node), State: swim.Dead}}
@@ -181,7 +181,7 @@ func (c *Core) endChecks(now time.Time, m *member) {
 		editDetails(m, func(r details) details { r.wireBroke = false; return r })
 	}
 	c.endCrashCheck(m)
-	c.accusationEnded(now, m, false)
+	c.suspicionEnded(now, m, false)
 	c.endSuspicion(m)
 	if c.endLeaveCheck(m) {
 		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
@@ -228,7 +228,7 @@ func (c *Core) queueChangedRecord(now time.Time, m *member, old *swim.Record, ki
 		c.noteChange(now)
 		c.queueNewcomer(now, m, gossip.Join, false)
 	case kind == swim.NoticeJoin:
-		c.queueNewcomer(now, m, gossip.Accusation, false)
+		c.queueNewcomer(now, m, gossip.Suspicion, false)
 	case old.State == swim.Alive && metaChanged:
 		c.queueMetaChange(now, m)
 	default:

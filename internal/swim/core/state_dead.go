@@ -29,7 +29,7 @@ func (c *Core) bury(now time.Time, m *member, crashed bool) {
 		editDetails(m, func(r details) details { r.wireBroke = true; return r })
 	}
 	c.endCrashCheck(m)
-	c.accusationEnded(now, m, true)
+	c.suspicionEnded(now, m, true)
 	c.endSuspicion(m)
 	c.markGone(now, m, swim.Dead)
 	c.countDeath(now, m.Name(), crashed && sp.refused)
@@ -48,7 +48,7 @@ func (c *Core) handleDead(now time.Time, d *wire.Dead) { c.handleDeadFrom(now, d
 
 // handleDeadFrom is handleDead for a message in a packet.
 func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort) {
-	m := c.accused(d.Node)
+	m := c.findSubject(d.Node)
 	if m == nil {
 		if slices.Equal(d.From, d.Node) && !c.merge.running {
 			c.earlyLeaves.keep(now, d)
@@ -59,7 +59,7 @@ func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort
 		c.noteOwnDeath(now, d.Incarnation, string(d.From))
 	}
 	if d.Incarnation < m.Incarnation() {
-		c.oldAccusation(now, m, d.From)
+		c.handleOutdatedMsg(now, m, d.From)
 		return
 	}
 	if d.Incarnation == math.MaxUint32 && m.Incarnation() != math.MaxUint32 {
@@ -75,11 +75,11 @@ func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort
 		c.signedLeave(now, m, d)
 	case isLeave && c.p.Identity.Require:
 		c.deadByMerge(now, m, d.Incarnation) // m may have crashed, and a liar says that it has left
-	case c.accusable(now, m, d.Incarnation):
-		incarnation := c.accusedIncarnation(m, d.Incarnation)
+	case c.refutable(now, m, d.Incarnation):
+		incarnation := c.suspectedIncarnation(m, d.Incarnation)
 		from := string(d.From)
 		if d.Ended && m != c.self && from != m.Name() { // the verdict of a witness stands for its accusation too
-			c.suspect(now, m, accusation{incarnation: incarnation, from: from, witness: true})
+			c.suspect(now, m, suspectMsg{incarnation: incarnation, from: from, witness: true})
 		}
 		c.dead(now, m, incarnation, from, sender)
 	}

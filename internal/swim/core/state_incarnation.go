@@ -56,16 +56,16 @@ func (c *Core) reachable(now time.Time, incarnation uint32, room int64) bool {
 	return true
 }
 
-// accusable reports whether m could refute an accusation at that incarnation. A member with
+// refutable reports whether m could refute an accusation at that incarnation. A member with
 // a key can always be accused, because its incarnation is not lowered. At the limit, its acks keep it a member.
-func (c *Core) accusable(now time.Time, m *member, incarnation uint32) bool {
+func (c *Core) refutable(now time.Time, m *member, incarnation uint32) bool {
 	return c.keyed(m) || c.reachable(now, incarnation, c.roomFor(m, refuteRoom))
 }
 
-// keepAccusable lowers an incarnation near the limit to one above the limit for accusations. That incarnation
+// keepSuspectable lowers an incarnation near the limit to one above the limit for accusations. That incarnation
 // still refutes every accusation. Otherwise one forged alive message would hide a crash for refuteRoom
 // seconds. A signed record must stay as it is.
-func (c *Core) keepAccusable(now time.Time, a *wire.Alive) {
+func (c *Core) keepSuspectable(now time.Time, a *wire.Alive) {
 	if excess := refuteRoom - 1 - roomAbove(now, a.Incarnation); excess > 0 && !c.credentialOf(a.Vsn).signed {
 		a.Incarnation -= uint32(excess)
 	}

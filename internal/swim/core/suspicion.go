@@ -85,7 +85,7 @@ func (c *Core) remind(now time.Time, m *member) {
 	detailsOf(m).suspicion.remindAt = now.Add(remindIntervals * c.p.ProbeInterval)
 	if now.Sub(c.reminded) >= c.p.ProbeInterval && detailsOf(m).probe == nil {
 		c.reminded = now
-		c.pingAccused(m, c.pings.newSeq())
+		c.pingSuspect(m, c.pings.newSeq())
 	}
 }
 
@@ -114,15 +114,15 @@ func (s *suspicion) putOff(now, end time.Time, lost time.Duration) time.Time {
 // confirm counts an accusation by another member. It returns false if that changes
 // nothing: the member was counted before, or there are enough confirmations.
 func (s *suspicion) confirm(from string) bool {
-	if len(s.confirmers) >= s.k+s.extra || s.accusedBy(from) {
+	if len(s.confirmers) >= s.k+s.extra || s.suspectedBy(from) {
 		return false
 	}
 	s.confirmers = append(s.confirmers, from)
 	return true
 }
 
-// accusedBy reports whether a member is the accuser or one of those that confirmed.
-func (s *suspicion) accusedBy(from string) bool {
+// suspectedBy reports whether a member is the accuser or one of those that confirmed.
+func (s *suspicion) suspectedBy(from string) bool {
 	return from == s.accuser || slices.Contains(s.confirmers, from)
 }
 
@@ -163,7 +163,7 @@ func (s *suspicion) timeout() time.Duration {
 // awaitEnd sets the timer of m's suspicion: to the next reminder, the final probe or the end.
 func (c *Core) awaitEnd(now time.Time, m *member) {
 	sp := detailsOf(m).suspicion
-	if sp.accusedBy(c.p.Name) && c.claims.of(m) != nil && sp.max > c.p.ShortestSuspicion(c.table.Len()) {
+	if sp.suspectedBy(c.p.Name) && c.claims.of(m) != nil && sp.max > c.p.ShortestSuspicion(c.table.Len()) {
 		// The others may know the member at its new address already, and then none of them confirms.
 		sp.max = c.p.ShortestSuspicion(c.table.Len())
 	}
@@ -226,7 +226,7 @@ func (s *suspicion) askSuspect(c *Core, now time.Time, m *member) (waits bool) {
 		return true
 	}
 	if detailsOf(m).unheard && c.mayAskUnheard(now, m) {
-		c.pingAccused(m, c.pings.newSeq()) // only a refutation counts, not the ack
+		c.pingSuspect(m, c.pings.newSeq()) // only a refutation counts, not the ack
 		s.notBefore = now.Add(c.p.ProbeTimeout)
 		c.awaitEnd(now, m)
 		return true

@@ -74,11 +74,11 @@ func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 
 // NextUnderLoad is Next under load. accusation is true while an update of class Accusation has never been sent.
 // That class has suspect messages, refutations and the updates about this node, but no dead messages about others.
-func (p *Pacer) NextUnderLoad(now time.Time, own, accusation bool) time.Time {
+func (p *Pacer) NextUnderLoad(now time.Time, own, unsentSuspicion bool) time.Time {
 	l, interval := p.load, p.params.GossipInterval
 	pause := interval // for repeats, which later updates are likely to take along
 	switch {
-	case p.updates.crashRounds > 0, accusation:
+	case p.updates.crashRounds > 0, unsentSuspicion:
 		pause = 0
 	case p.Congested(now):
 		// More packets would make the transport worse.
@@ -114,7 +114,7 @@ func (p *Pacer) Queued(unsettled, crash bool) {
 	p.updates.fresh = p.freshRounds(unsettled)
 	switch {
 	case !crash:
-	case p.accused() >= ManySuspects: // much of the gossip goes to members that have crashed, so the repeats cannot wait
+	case p.suspectOrDead() >= ManySuspects: // much of the gossip goes to members that have crashed, so the repeats cannot wait
 		p.HurryRepeats()
 	case unsettled: // packets are being lost
 		p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(false)+1)

@@ -10,8 +10,8 @@ import (
 
 // The classes of updates. Without load all share one queue.
 const (
-	Accusation table.Class = iota // also refutations, and all updates about this node
-	Death                         // also leaves
+	Suspicion table.Class = iota // also refutations, and all updates about this node
+	Death                        // also leaves
 	Join
 	MetaChange
 	classes
@@ -19,7 +19,7 @@ const (
 
 // InOrder returns all classes, beginning with first. The others follow in their order.
 func InOrder(first table.Class) [classes]table.Class {
-	order := [classes]table.Class{Accusation, Death, Join, MetaChange}
+	order := [classes]table.Class{Suspicion, Death, Join, MetaChange}
 	copy(order[1:], order[:first])
 	order[0] = first
 	return order
@@ -31,7 +31,7 @@ func FirstClass(rng *rand.Rand) table.Class {
 	if first := table.Class(rng.IntN(6)); first <= MetaChange {
 		return first
 	}
-	return Accusation
+	return Suspicion
 }
 
 // Queue holds the updates that a node still has to send. The zero value is ready. Its user keeps the entry of each
@@ -49,7 +49,7 @@ type Queue struct {
 
 // Of returns the queue that holds the updates of a class.
 func (q *Queue) Of(class table.Class) *transmit.Queue[table.Update] {
-	if q.later == nil || class == Accusation {
+	if q.later == nil || class == Suspicion {
 		return &q.queue
 	}
 	return &q.later[class-1]

@@ -15,7 +15,7 @@ func push(m *table.Member, q *Queue, size int) {
 
 // drop removes the update about m.
 func drop(m *table.Member, q *Queue) {
-	q.Of(Accusation).Remove(m.Update)
+	q.Of(Suspicion).Remove(m.Update)
 	q.Free(nil, m.Update)
 	m.Update = nil
 }

@@ -73,11 +73,11 @@ func (p *Pacer) TransmitLimit() int { return transmit.Limit(p.params.RetransmitM
 // but fewer than half. Then gossip leaves out the accused, because it would otherwise miss some of the
 // living. An accused member that lives is told by the pings of witnesses and of final probes.
 func (p *Pacer) ManyHaveCrashed() bool {
-	accused := p.accused()
-	return p.updates.crashRounds > 0 && ManySuspects <= accused && accused < p.table.Count(swim.Alive)
+	failing := p.suspectOrDead()
+	return p.updates.crashRounds > 0 && ManySuspects <= failing && failing < p.table.Count(swim.Alive)
 }
 
-func (p *Pacer) accused() int { return p.table.Count(swim.Suspect) + p.table.Count(swim.Dead) }
+func (p *Pacer) suspectOrDead() int { return p.table.Count(swim.Suspect) + p.table.Count(swim.Dead) }
 
 // IsBehind reports whether more updates wait than gossip sends in a ProbeInterval.
 func (p *Pacer) IsBehind(waiting int) bool {

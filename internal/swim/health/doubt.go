@@ -37,13 +37,13 @@ type doubt struct {
 	lastRefuter any       // only compared
 	anyRefuted  time.Time // when a suspect last refuted the accusation of any member
 	since       time.Time // when the doubt began, or zero
-	accused     time.Time // when this node last accused a member in spite of the doubt
+	lastAllowed time.Time // when this node last accused a member in spite of the doubt
 }
 
 // doubtful reports whether there is a reason to doubt.
 func (d *doubt) doubtful(now time.Time) bool {
-	oftenAccused := d.refutations >= doubtRefutations && now.Sub(d.lastRefuted) < doubtWindow
-	return d.failed >= doubtFailures || oftenAccused
+	oftenRefuted := d.refutations >= doubtRefutations && now.Sub(d.lastRefuted) < doubtWindow
+	return d.failed >= doubtFailures || oftenRefuted
 }
 
 // ProbeFailed counts a probe without any answer, and ProbeAnswered one with an answer.
@@ -70,12 +70,12 @@ func (h *Health) Doubts(now time.Time) (doubts, begins bool) {
 	return true, begins
 }
 
-// MayAccuse reports whether this node may accuse a member in spite of its doubt, and counts that accusation.
-func (h *Health) MayAccuse(now time.Time) bool {
+// AllowSuspicion reports whether this node may accuse a member in spite of its doubt, and counts that accusation.
+func (h *Health) AllowSuspicion(now time.Time) bool {
 	d := &h.doubt
-	may := now.Sub(d.since) > doubtFor || now.Sub(d.accused) >= doubtPace*h.p.ProbeInterval
+	may := now.Sub(d.since) > doubtFor || now.Sub(d.lastAllowed) >= doubtPace*h.p.ProbeInterval
 	if may {
-		d.accused = now
+		d.lastAllowed = now
 	}
 	return may
 }

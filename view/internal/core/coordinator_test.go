@@ -110,7 +110,7 @@ func TestWhoIsAdmitted(t *testing.T) {
 			"on probation":                     func(g *group) { g.crashes["x"], g.p["e"].standby = crash{g.now + 1, true}, true },
 			"its predecessor fails again": func(g *group) {
 				g.noteFailures([]string{"e"})
-				g.p["x"].name, g.p["e"].accused = "e", true
+				g.p["x"].name, g.p["e"].reportedGone = "e", true
 			},
 		},
 	})
@@ -145,7 +145,7 @@ func TestOnlyDeparturesPassALongRowOfUnsettledViews(t *testing.T) {
 			"a shorter row": func(g *group) { g.s.Number-- },
 			"a new term":    func(g *group) { g.co.settled = 0 },
 			"a leave":       func(g *group) { g.p["e"].leaving = true },
-			"a failure":     func(g *group) { g.p["e"].accused = true },
+			"a failure":     func(g *group) { g.p["e"].reportedGone = true },
 		},
 	})
 }
@@ -160,12 +160,12 @@ func TestJoinWaitsUntilAllHaveALeaseForTheLastView(t *testing.T) {
 func TestNewViewClearsOnlyItsNewMembers(t *testing.T) {
 	g := newGroup("abc")
 	g.addApplicant()
-	g.p["b"].accused, g.p["x"].accused = true, true
+	g.p["b"].reportedGone, g.p["x"].reportedGone = true, true
 	g.now += second
 	g.co.log.machine.Apply(&state.Entry{Change: &state.Change{Joined: []*state.Member{g.p["x"].record}}})
 	g.co.applied(g.s)
-	if !g.p["b"].accused || g.p["x"].accused {
-		t.Errorf("accused: old member %v, new member %v; want true, false", g.p["b"].accused, g.p["x"].accused)
+	if !g.p["b"].reportedGone || g.p["x"].reportedGone {
+		t.Errorf("accused: old member %v, new member %v; want true, false", g.p["b"].reportedGone, g.p["x"].reportedGone)
 	}
 	if g.co.viewAt != g.now {
 		t.Errorf("viewAt = %v, want the time of the new view, %v", g.co.viewAt, g.now)

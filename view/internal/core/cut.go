@@ -45,11 +45,11 @@ func (b *burst) end() {
 	b.failed = 0
 }
 
-// accuse makes members fail unless they answer a roll call. It never shortens a lease, because a firewall can fake a death.
-func (c *coordinator) accuse(gone func(*process) bool) {
+// markGone makes members fail unless they answer a roll call. It never shortens a lease, because a firewall can fake a death.
+func (c *coordinator) markGone(gone func(*process) bool) {
 	for _, p := range c.processes {
 		if p.member && gone(p) {
-			p.accused = true
+			p.reportedGone = true
 			c.soon()
 		}
 	}
@@ -170,7 +170,7 @@ func (c *coordinator) addDepartures(change *state.Change) (staying, asking []*pr
 			}
 		case p.leaving:
 			change.Left = append(change.Left, p.boot)
-		case p.accused || c.now-p.heard > c.silenceLimit():
+		case p.reportedGone || c.now-p.heard > c.silenceLimit():
 			change.Failed = append(change.Failed, p.boot)
 		default:
 			staying = append(staying, p)

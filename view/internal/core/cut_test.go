@@ -70,7 +70,7 @@ func TestHowLongAViewWaitsForFurtherChanges(t *testing.T) {
 			"a failure follows, and nobody answers the roll call": func(g *group) {
 				g.co.cut()
 				g.now += step
-				g.p["d"].accused = true
+				g.p["d"].reportedGone = true
 			},
 		},
 	})

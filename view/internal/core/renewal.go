@@ -37,7 +37,7 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 	ready := !p.member && c.isReadyToJoin(m)
 	if ready && !p.ready {
 		// A new process asks for this name, so a member that has the name has probably ended.
-		c.accuse(func(other *process) bool { return other.name == p.name })
+		c.markGone(func(other *process) bool { return other.name == p.name })
 	}
 	if ready || p.isChangedBy(m) || c.missesRollCall(p) {
 		c.soon() // a view may now be due, or settled
@@ -128,7 +128,7 @@ func (c *coordinator) noteSignOfLife(p *process, age time.Duration, knows uint64
 		p.heard = max(p.heard, c.now-unanswered)
 	}
 	if age < c.lease() {
-		p.accused = false
+		p.reportedGone = false
 	}
 }
 
