@@ -272,7 +272,7 @@ func TestSlowSuspectsStopNoPushPull(t *testing.T) {
 		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: liar.Node, From: []byte("x")})
 		m := s.table.Find(liar.Node)
 		detailsOf(m).suspicion.finalProbe.onAck(s, now, nil)
-		s.startAnew(now, m, now)
+		s.restartSuspicion(now, m, now)
 	}
 	if len(s.dials) != maxSuspectPulls {
 		t.Errorf("%d streams, want %d", len(s.dials), maxSuspectPulls)

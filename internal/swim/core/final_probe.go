@@ -103,7 +103,7 @@ func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 	if !sp.allowsFinalProbe(&c.p) || !sp.answered.After(sp.start) {
 		return false
 	}
-	c.startAnew(now, m, sp.answered)
+	c.restartSuspicion(now, m, sp.answered)
 	return true
 }
 
@@ -216,12 +216,12 @@ func (l *finalProbe) onAck(c *Core, now time.Time, _ *swim.Message) {
 	l.end(c)
 	c.endCrashCheck(l.member)
 	c.ownerAnswered(now, l.member)
-	c.startAnew(now, l.member, now)
+	c.restartSuspicion(now, l.member, now)
 }
 
-// startAnew lets m's suspicion begin again at the time of m's answer. So m gets the whole
+// restartSuspicion lets m's suspicion begin again at the time of m's answer. So m gets the whole
 // timeout to refute.
-func (c *Core) startAnew(now time.Time, m *member, answered time.Time) {
+func (c *Core) restartSuspicion(now time.Time, m *member, answered time.Time) {
 	sp := detailsOf(m).suspicion
 	c.trace(swim.TraceEvent{Kind: swim.TraceSpared, Node: m.Name()})
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceSpared})

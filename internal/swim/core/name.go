@@ -129,8 +129,8 @@ func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, 
 	case r.leaveCheck != nil:
 	case r.probe != nil:
 		p := r.probe
-		mayBeginAnew := first && c.p.ProbeInterval > 0 && !p.streamAnswered
-		if mayBeginAnew && p.deadline.Sub(now) > c.probeTime(now, m) {
+		mayRestart := first && c.p.ProbeInterval > 0 && !p.streamAnswered
+		if mayRestart && p.deadline.Sub(now) > c.probeTime(now, m) {
 			p.giveUp(c)
 			p.end(c, now, 0)
 			c.startProbe(now, m)
