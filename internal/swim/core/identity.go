@@ -353,7 +353,7 @@ func (c *Core) signedLeave(now time.Time, m *member, d *wire.Dead) {
 	}
 	c.endCrashCheck(m)
 	c.table.SetIncarnation(m, d.Incarnation)
-	c.believeLeave(now, m)
+	c.acceptLeave(now, m)
 	c.heal.Found(m.Name())
 }
 

@@ -107,7 +107,7 @@ func (f *leaveCheck) onAck(c *Core, now time.Time, in *swim.Message) {
 	m := f.member
 	f.exit.answered = true
 	if in.Ack.Left {
-		c.believeLeave(now, m)
+		c.acceptLeave(now, m)
 		c.heal.Found(m.Name())
 		c.introduceNewcomers(now, m)
 	} else if c.keyed(m) {
@@ -135,13 +135,13 @@ func (f *leaveCheck) onTimer(c *Core, now time.Time) {
 		}
 		return
 	}
-	c.believeLeave(now, f.member)
+	c.acceptLeave(now, f.member)
 }
 
-// believeLeave makes m left. If half of the members are gone, this may be a partition in which an attacker
+// acceptLeave makes m left. If half of the members are gone, this may be a partition in which an attacker
 // forges leave messages. So this node looks for m, unless m has answered that it has left. At least one side of each
 // partition loses half of the members.
-func (c *Core) believeLeave(now time.Time, m *member) {
+func (c *Core) acceptLeave(now time.Time, m *member) {
 	f := detailsOf(m).leaveCheck
 	c.endLeaveCheck(m)
 	c.endSuspicion(m)
@@ -224,7 +224,7 @@ func (f *leaveCheck) checkExit(c *Core, now time.Time) {
 		c.timers.Set(now, &f.timer, e.until)
 		return
 	case e.refused:
-		c.believeLeave(now, m)
+		c.acceptLeave(now, m)
 		return
 	case !e.answered && f.stream == 0:
 		f.stream = c.dial(now, swim.Dial{Kind: swim.DialPing, To: m.Endpoint(), Seq: f.seq, Deadline: e.until}, f)

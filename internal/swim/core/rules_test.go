@@ -62,7 +62,7 @@ func TestGossipIsNotWastedOnTheGone(t *testing.T) {
 		s.handleAlive(now, testkit.Alive("c", 1, 3))
 		if gone {
 			s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("b"), From: []byte("b")})
-			s.believeLeave(now, s.table.Named("b"))
+			s.acceptLeave(now, s.table.Named("b"))
 		}
 		var fx swim.Effects
 		take(s, &fx)

@@ -56,7 +56,7 @@ func TestZoningCountsLivingMembersAndNamesTheSelection(t *testing.T) {
 	s, now := zonedCore([]string{"a", "b", ""}, func(*swim.Params) {})
 	for _, name := range []string{"m0", "m2"} {
 		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte(name), From: []byte(name)})
-		s.believeLeave(now, s.table.Named(name))
+		s.acceptLeave(now, s.table.Named(name))
 	}
 	if got, want := s.Zoning(), (swim.Zoning{Preferred: 30, Warning: "Zone returns no zone for 29 of the members"}); got != want {
 		t.Errorf("got %v, want %v", got, want)
@@ -179,7 +179,7 @@ func TestZoneIsAskedOnceForEachRecord(t *testing.T) {
 	s, now := zonedCore([]string{"a", "b", "c"}, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	leave := func(name string) {
 		s.handleDead(now, &wire.Dead{Incarnation: 9, Node: []byte(name), From: []byte(name)})
-		s.believeLeave(now, s.table.Named(name))
+		s.acceptLeave(now, s.table.Named(name))
 	}
 	var taken []*swim.Node
 	for _, step := range []struct {
