@@ -313,7 +313,7 @@ func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
 		return false // only the neighbour can tell a crash from a pause or a close notification
 	}
 	detailsOf(a.member).suspicion.refused = a.refusals > 0
-	c.bury(now, a.member, true)
+	c.declareDead(now, a.member, true)
 	return true
 }
 

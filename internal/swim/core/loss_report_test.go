@@ -167,7 +167,7 @@ func TestOnlyAMemberThatTimedOutIsMeasuredBeforeItsReturn(t *testing.T) {
 		m := v.table.Named("m1")
 		v.handleSuspect(v.now, &wire.Suspect{Node: []byte("m1"), From: []byte("m2"), Incarnation: 1})
 		detailsOf(m).suspicion.refused = tt.refused
-		v.bury(v.now, m, tt.crashed)
+		v.declareDead(v.now, m, tt.crashed)
 		v.hear(memberNumber(1, 2, ""))
 		held := detailsOf(m).hidden
 		v.runChecks(time.Second, true, v.failStream)

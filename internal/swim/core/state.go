@@ -32,7 +32,7 @@ func (c *Core) reap(now time.Time) {
 			c.gate.MemberRemoved()
 			c.endOldAddressCheck(m)
 			if !detailsOf(m).unheard { // otherwise it may have been invented
-				c.reconcile.Bury(now, m.Name(), m.Incarnation())
+				c.reconcile.AddTombstone(now, m.Name(), m.Incarnation())
 			}
 			c.setUnheard(m, false)
 			return true

@@ -13,8 +13,8 @@ import (
 
 // This file declares members dead, and handles the message that a member is dead or has left.
 
-// bury declares m dead, which is suspect. crashed says that witnesses have seen its process end.
-func (c *Core) bury(now time.Time, m *member, crashed bool) {
+// declareDead declares m dead, which is suspect. crashed says that witnesses have seen its process end.
+func (c *Core) declareDead(now time.Time, m *member, crashed bool) {
 	sp := detailsOf(m).suspicion
 	if crashed {
 		c.reportCrash(now, m)
@@ -109,16 +109,16 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, s
 		// No honest member declares m dead twice in that time, and each verdict costs the member a ping.
 	default:
 		c.endOldSuspicion(now, m, incarnation)
-		c.declaredDead(now, m, incarnation, from)
+		c.handleRemoteDead(now, m, incarnation, from)
 	}
 }
 
-// declaredDead handles another member's verdict that m, alive or suspect here, is dead.
+// handleRemoteDead handles another member's verdict that m, alive or suspect here, is dead.
 // It passes the verdict on and gives m a final probe. An unheard member gets none, but it may
 // be a newcomer, and has the shortest suspicion timeout to refute. declaredDead ignores the
 // copies that arrive while the verdict spreads: each would begin another final probe, and m is
 // spared only MaxSpared times.
-func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from string) {
+func (c *Core) handleRemoteDead(now time.Time, m *member, incarnation uint32, from string) {
 	sp := detailsOf(m).suspicion
 	if sp != nil && sp.declaredDead && incarnation <= m.Incarnation() {
 		return
@@ -134,7 +134,7 @@ func (c *Core) declaredDead(now time.Time, m *member, incarnation uint32, from s
 		sp.max = sp.min
 		c.awaitEnd(now, m)
 	} else if !c.startFinalProbe(now, m) {
-		c.bury(now, m, false)
+		c.declareDead(now, m, false)
 	}
 }
 

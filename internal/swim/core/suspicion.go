@@ -203,7 +203,7 @@ func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 		sp.waitWhileStarved(c, now, m, left)
 		return
 	}
-	c.bury(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
+	c.declareDead(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
 }
 
 // askSuspect takes the step that is due while no final probe of m runs: a reminder, the start of

@@ -34,7 +34,7 @@ func TestGravesAreBounded(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	r := reconcilerOf(maxTombstones+100, now)
 	for _, m := range r.table.All() {
-		r.Bury(now.Add(time.Minute), m.Name(), m.Incarnation())
+		r.AddTombstone(now.Add(time.Minute), m.Name(), m.Incarnation())
 	}
 	r.forgetTombstones(now.Add(tombstoneTime))
 	if len(r.tombstones) != maxTombstones {

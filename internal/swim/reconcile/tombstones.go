@@ -29,9 +29,9 @@ const (
 	tombstoneTime = 10 * time.Minute
 )
 
-// Bury remembers a member that is gone, and is not or no longer in the table, if there is room.
+// AddTombstone remembers a member that is gone, and is not or no longer in the table, if there is room.
 // Only regular rounds forget tombstones, so a node without push/pulls keeps none.
-func (r *Reconciler) Bury(now time.Time, name string, incarnation uint32) {
+func (r *Reconciler) AddTombstone(now time.Time, name string, incarnation uint32) {
 	if r.p.PushPullInterval <= 0 || len(name) > swim.MaxNameLen || len(r.tombstones) == maxTombstones {
 		return
 	}
@@ -41,8 +41,8 @@ func (r *Reconciler) Bury(now time.Time, name string, incarnation uint32) {
 	r.tombstones[table.ShortRank(name)] = tombstone{name, incarnation, now.Sub(r.table.Epoch())}
 }
 
-// IsBuried reports whether a member of that name was reaped at that incarnation or a later one.
-func (r *Reconciler) IsBuried(name []byte, incarnation uint32) bool {
+// HasTombstone reports whether a member of that name was reaped at that incarnation or a later one.
+func (r *Reconciler) HasTombstone(name []byte, incarnation uint32) bool {
 	g, ok := r.tombstones[table.ShortRank(string(name))]
 	return ok && g.name == string(name) && incarnation <= g.incarnation
 }
@@ -50,7 +50,7 @@ func (r *Reconciler) IsBuried(name []byte, incarnation uint32) bool {
 // NoteReturn forgets all tombstones if a newcomer is a member that was buried. A partition may have healed, or many
 // members restart, and each of them would have to refute.
 func (r *Reconciler) NoteReturn(a *wire.Alive) {
-	if r.tombstones != nil && r.IsBuried(a.Node, a.Incarnation) {
+	if r.tombstones != nil && r.HasTombstone(a.Node, a.Incarnation) {
 		r.tombstones = nil
 	}
 }
