@@ -521,7 +521,7 @@ func TestDetectDeafForEver(t *testing.T) {
 		p := swim.LAN()
 		_, shortest, _ := p.SuspicionTimes(n)
 		start := c.Net.Now()
-		known := c.RunUntil((health.CallOutFor+1)*shortest+5*time.Second, 100*time.Millisecond, func() bool {
+		known := c.RunUntil((health.PreemptiveRefuteTimeouts+1)*shortest+5*time.Second, 100*time.Millisecond, func() bool {
 			know, of := c.knowGone(map[*Node]bool{c.Nodes[7]: true}, c.Nodes[7])
 			return know == of
 		})

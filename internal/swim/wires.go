@@ -22,7 +22,7 @@ const (
 //	opener ── "marked, port 40001" ──► proxy ────────► acceptor sees none: proxied
 //
 // The mark is a small segment size, which passes NATs and no proxy. Unless both ends run on Linux, the port decides. Then
-// a NAT that changes ports looks like a proxy, and a proxy that keeps them is not found: see callOutToNeighbours.
+// a NAT that changes ports looks like a proxy, and a proxy that keeps them is not found: see refuteToNeighbours.
 //
 // The ack names the path. Neither member keeps a proxied wire, so it holds no old process of a reloaded proxy either.
 
@@ -106,11 +106,11 @@ const (
 )
 
 const (
-	// A call-out raises the incarnation by CallOutStep. So a witness can tell a call-out from a metadata change, even if
+	// A call-out raises the incarnation by PreemptiveRefuteStep. So a witness can tell a call-out from a metadata change, even if
 	// the call-out brings new metadata too.
-	CallOutStep = 16
+	PreemptiveRefuteStep = 16
 
 	// The first refutation of a new process raises the incarnation by SuccessorStep. That is more than all
 	// call-outs during one outage, so the members can tell a new process from the old one: see package damping.
-	SuccessorStep = 16 * CallOutStep
+	SuccessorStep = 16 * PreemptiveRefuteStep
 )

@@ -257,7 +257,7 @@ const (
 	roundPushPull
 	roundReap
 	roundHeal
-	roundCallOut
+	roundPreemptiveRefute
 	roundLoss
 	roundRepeat
 	roundKinds
@@ -279,8 +279,8 @@ func (r round) onTimer(c *Core, now time.Time) {
 		c.reap(now)
 	case roundHeal:
 		c.healRound(now)
-	case roundCallOut:
-		c.callOutToNeighbours(now)
+	case roundPreemptiveRefute:
+		c.refuteToNeighbours(now)
 	case roundLoss:
 		c.lossRound(now)
 	case roundRepeat:

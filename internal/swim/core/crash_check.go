@@ -109,10 +109,10 @@ func (c *Core) startCrashCheck(now time.Time, m *member, broken bool) {
 
 // brokenWireCounts reports whether a broken wire to m still counts when an update brings this
 // incarnation of m. The wire counts during the crash check and for AlarmTime after the verdict, if
-// metadata changes can explain the higher incarnation. An incarnation that is CallOutStep or more
+// metadata changes can explain the higher incarnation. An incarnation that is PreemptiveRefuteStep or more
 // ahead comes from a call-out or a new process, and shows that m lives.
 func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bool {
-	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.CallOutStep {
+	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.PreemptiveRefuteStep {
 		return false
 	}
 	if a := c.crashChecks.about(m); a != nil && a.broken {
@@ -167,12 +167,12 @@ func (a *crashCheck) verdictDue(p *swim.Params) (due time.Time, ok bool) {
 		return time.Time{}, false
 	}
 	answerDue := a.began.Add(max(a.timeout, p.RestartTolerance))
-	callOutDue := sp.witnessedAt.Add(a.callOutTime())
-	return swim.MaxTime(answerDue, callOutDue), true
+	refuteDue := sp.witnessedAt.Add(a.refuteTime())
+	return swim.MaxTime(answerDue, refuteDue), true
 }
 
-// callOutTime returns how long the member has to call out once enough witnesses are known.
-func (a *crashCheck) callOutTime() time.Duration { return a.timeout * 3 / 4 }
+// refuteTime returns how long the member has to call out once enough witnesses are known.
+func (a *crashCheck) refuteTime() time.Duration { return a.timeout * 3 / 4 }
 
 // onTimer makes this node a witness or ends the crash check if the member has been silent for long
 // enough. While the crash check lasts, it pings the member again.

@@ -27,8 +27,8 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 		vsn         int
 		want        bool
 	}{
-		"an update":                   {swim.CallOutStep, swim.VersionsLen + 1, true},
-		"a call-out or a new process": {1 + swim.CallOutStep, swim.VersionsLen + 1, false},
+		"an update":                   {swim.PreemptiveRefuteStep, swim.VersionsLen + 1, true},
+		"a call-out or a new process": {1 + swim.PreemptiveRefuteStep, swim.VersionsLen + 1, false},
 		"a new process of v0.7.0":     {2, swim.VersionsLen, false},
 	} {
 		b := newLoadBench(t, 8, 0, nil)

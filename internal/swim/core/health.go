@@ -25,7 +25,7 @@ func (c *Core) noteReception(now time.Time) {
 // deafTo handles the failure of p. It returns true if this node must not accuse the
 // target, because it is deaf itself: helpers were asked, but since p began no node has
 // sent anything, not even a nack. (Lifeguard, section IV-A, only makes the next probe
-// longer.) A deaf node also refutes: see callOut.
+// longer.) A deaf node also refutes: see refutePreemptively.
 func (c *Core) deafTo(now time.Time, p *probe) bool {
 	if len(p.helpers) == 0 {
 		return false
@@ -33,16 +33,16 @@ func (c *Core) deafTo(now time.Time, p *probe) bool {
 	deaf, begins := c.health.FindsDeaf(now, p.sent)
 	if begins {
 		c.trace(swim.TraceEvent{Kind: swim.TraceDeaf})
-		c.callOut(now)
+		c.refutePreemptively(now)
 	}
 	return deaf && c.health.WaitsToHear(now)
 }
 
-// callOut refutes accusations that this node cannot hear. A deaf node does not learn that
+// refutePreemptively refutes accusations that this node cannot hear. A deaf node does not learn that
 // it is suspected, but its own packets may still arrive. So a short fault in one
-// direction does not make it dead. Each round of probes calls callOut, because failed probes end seconds apart.
-func (c *Core) callOut(now time.Time) {
-	if c.self == nil || c.leaving || !c.health.CallOutIsDue(now, c.own.announced) {
+// direction does not make it dead. Each round of probes calls refutePreemptively, because failed probes end seconds apart.
+func (c *Core) refutePreemptively(now time.Time) {
+	if c.self == nil || c.leaving || !c.health.PreemptiveRefuteDue(now, c.own.announced) {
 		return
 	}
 	if renewed := c.renew(0); !renewed {

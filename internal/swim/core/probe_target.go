@@ -23,7 +23,7 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.catchUp(now)
 	c.tendWires(now)
 	c.passOn(now)
-	c.callOut(now)
+	c.refutePreemptively(now)
 	c.repairBroadcasts(now)
 	c.checkSilentStale(now)
 	c.extraStarted = 0

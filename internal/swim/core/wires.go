@@ -35,8 +35,8 @@ const (
 	// its neighbour for starvedWirePause rounds. If all waited for their recovery, the wires would starve them anew.
 	starvedWirePause = 6
 
-	// maxCallOuts is how often broken wires can make this node call out in one ProbeInterval.
-	maxCallOuts = 2
+	// maxPreemptiveRefutes is how often broken wires can make this node call out in one ProbeInterval.
+	maxPreemptiveRefutes = 2
 
 	// The end of a wire starts no crash check within 1/justRefutedDivisor of the shortest ack
 	// timeout after a refutation: see WireEnded.
@@ -67,9 +67,9 @@ func (w *wireEnd) unproven() bool { return w.accepted && w.path == swim.PathOthe
 
 // wiring holds the wires of a node.
 type wiring struct {
-	ends     []*wireEnd
-	broken   []brokenWire // the last maxAccepted
-	callOuts int          // in this round of probes
+	ends    []*wireEnd
+	broken  []brokenWire // the last maxAccepted
+	refutes int          // in this round of probes
 }
 
 type brokenWire struct {
@@ -124,7 +124,7 @@ func (c *Core) tendWires(now time.Time) {
 	if !c.keepsWires() {
 		return
 	}
-	c.wires.callOuts = 0
+	c.wires.refutes = 0
 	wanted := c.neighbours(make([]*member, 0, swim.MaxWires), now, following, c.p.Wires)
 	c.wires.close(c.fx, func(w *wireEnd) bool {
 		toFormerNeighbour := !w.accepted && !slices.Contains(wanted, w.member)
@@ -277,18 +277,18 @@ func (c *Core) missesWireOf(now time.Time, m *member) bool {
 		slices.Contains(c.neighbours(nil, now, preceding, c.p.Wires), m)
 }
 
-// countBrokenWire notes that the wire to m has broken, and schedules callOutToNeighbours. The
+// countBrokenWire notes that the wire to m has broken, and schedules refuteToNeighbours. The
 // delay lets the neighbours notice their broken wires first. Otherwise they would accuse the new
 // incarnation. Their verdict waits longer: see verdictDue.
 func (c *Core) countBrokenWire(now time.Time, m *member) {
 	w := &c.wires
 	w.broken = append(w.broken[max(0, len(w.broken)+1-maxAccepted):], brokenWire{m, now})
-	if !c.rounds[roundCallOut].Scheduled() && c.p.Has(swim.MechCallOut) {
-		c.timers.Set(now, &c.rounds[roundCallOut], now.Add(c.p.ShortestAckTimeout()/2))
+	if !c.rounds[roundPreemptiveRefute].Scheduled() && c.p.Has(swim.MechCallOut) {
+		c.timers.Set(now, &c.rounds[roundPreemptiveRefute], now.Add(c.p.ShortestAckTimeout()/2))
 	}
 }
 
-// callOutToNeighbours refutes in advance if this node has lost enough wires for its neighbours to
+// refuteToNeighbours refutes in advance if this node has lost enough wires for its neighbours to
 // declare it dead. A proxy that was not found may have closed the wires, and members of 0.1.0 take even a
 // reset for a crash. A firewall may now reject everything, so that this
 // node would not hear the accusation. The neighbours get the refutation directly, because they
@@ -297,7 +297,7 @@ func (c *Core) countBrokenWire(now time.Time, m *member) {
 // If this node cannot send at that moment either, the exit of such a proxy is reported as a crash:
 // after about 0.15 s if the port refuses connections, and otherwise after 2 s. After a short outage
 // this node is listed again within about a second. RestartTolerance hides such an outage.
-func (c *Core) callOutToNeighbours(now time.Time) {
+func (c *Core) refuteToNeighbours(now time.Time) {
 	w := &c.wires
 	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
 		a := c.crashChecks.about(b.member)
@@ -307,16 +307,16 @@ func (c *Core) callOutToNeighbours(now time.Time) {
 		crashed := refuses && confirmed
 		return crashed || b.member.Gone() || now.Sub(b.at) > c.p.AlarmTime()+c.p.ProbeTimeout
 	})
-	if roomAbove(now, c.incarnation) < ownRoom+swim.CallOutStep-1 {
+	if roomAbove(now, c.incarnation) < ownRoom+swim.PreemptiveRefuteStep-1 {
 		return // wires can break faster than the limit of incarnations rises
 	}
-	if len(w.broken) < max(1, c.witnessesNeeded()) || w.callOuts == maxCallOuts || c.leaving {
+	if len(w.broken) < max(1, c.witnessesNeeded()) || w.refutes == maxPreemptiveRefutes || c.leaving {
 		return
 	}
-	if renewed := c.renew(c.incarnation + swim.CallOutStep - 1); !renewed {
+	if renewed := c.renew(c.incarnation + swim.PreemptiveRefuteStep - 1); !renewed {
 		return
 	}
-	w.callOuts++
+	w.refutes++
 	c.announce(now)
 	near, beyond := c.survivingNeighbours(now)
 	for _, m := range append(near, beyond...) {
