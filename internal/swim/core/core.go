@@ -105,7 +105,7 @@ type Core struct {
 	explained     []*member    // those with evidence, in the order of their first piece
 	newcomer      *table.Local // shared by the unheard members that have no other details
 	unheard       int          // members that have not answered anybody: see heard
-	census        census
+	verifiedCount verifiedCount
 	unknown       swim.Record // the record of a newcomer until alive makes a real one
 	claims        claims
 	earlyLeaves   earlyLeaves

@@ -46,10 +46,10 @@ func (c *Core) heard(now time.Time, m *member) bool {
 	return c.table.StateAge(now, m) > time.Duration(rounds)*c.p.ProbeInterval
 }
 
-// census is the last count of heardMembers.
-type census struct {
-	at    time.Time
-	heard int
+// verifiedCount is the last count of heardMembers.
+type verifiedCount struct {
+	at      time.Time
+	members int
 }
 
 // heardMembers returns how many members are alive or suspect, and heard. The number may be a
@@ -58,15 +58,15 @@ func (c *Core) heardMembers(now time.Time) int {
 	if c.unheard == 0 {
 		return c.table.Live()
 	}
-	if now.Sub(c.census.at) >= time.Second {
-		c.census = census{at: now}
+	if now.Sub(c.verifiedCount.at) >= time.Second {
+		c.verifiedCount = verifiedCount{at: now}
 		for _, m := range c.table.All() {
 			if !m.Gone() && c.heard(now, m) {
-				c.census.heard++
+				c.verifiedCount.members++
 			}
 		}
 	}
-	return c.census.heard
+	return c.verifiedCount.members
 }
 
 // justStarted reports whether this node has not run for long.
