@@ -8,10 +8,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// comparison is a stream on which two cores compare their tables. The network knows only streams of one request
+// deltaSync is a stream on which two cores compare their tables. The network knows only streams of one request
 // and one response. So each further turn costs a handshake here, and a comparison is slower than a real one.
-type comparison struct {
-	dialer, listener core.Comparison
+type deltaSync struct {
+	dialer, listener core.DeltaSync
 	listenerLife     int
 	turn             swim.Turn // the message in flight; its entries are in stream.states
 }
@@ -20,7 +20,7 @@ const ruleComparison = "comparison"
 
 // say stores a turn as the message in flight, and returns its length in bytes.
 func (s *stream) say(turn swim.Turn) int {
-	s.comparison.turn = turn
+	s.deltaSync.turn = turn
 	s.states = wireStates(s.states[:0], turn.Entries)
 	size := len(wire.PushPullHeader{Nodes: len(s.states), Cluster: turn.Cluster, Sync: turn.Sync.Append(nil)}.Append(nil))
 	for i := range s.states {
@@ -31,7 +31,7 @@ func (s *stream) say(turn swim.Turn) int {
 
 // turnArrived handles a message of a comparison, which has reached n.
 func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
-	x, in := s.comparison, s.comparison.turn
+	x, in := s.deltaSync, s.deltaSync.turn
 	side := &x.dialer
 	from := s.to.Addr()
 	at := s.to
@@ -65,11 +65,11 @@ func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
 	case out.Sync.Kind != 0 && c.at(s.to) != nil:
 		c.Net.Open(n.i, c.at(s.to).i, id, s.say(out), s.deadline)
 	case side.Ended == swim.TooDifferent:
-		n.Core.Reconciler().Compared(side)
+		n.Core.Reconciler().DeltaSyncEnded(side)
 		delete(c.streams, id)
 		c.open(&stream{opener: n, dial: s.dial, name: s.name}, c.at(s.to), streamTimeout)
 	default:
-		n.Core.Reconciler().Compared(side)
+		n.Core.Reconciler().DeltaSyncEnded(side)
 		c.endStream(id, side.Ended == swim.Settled)
 	}
 }

@@ -21,7 +21,7 @@ import (
 // messages, and adds the user states:
 //
 //	dialer:     DialComparison → askState → converse
-//	listener:   Answer → answerComparison → answerTurn
+//	listener:   Answer → serveDeltaSync → answerTurn
 //
 // The user states travel with the hello and its answer. If the hello has only a digest of the dialer's state, they
 // travel with the answer and the give, and only if the digests differ. The Delegate gets a state when the
@@ -29,7 +29,7 @@ import (
 
 // DialComparison is dialTables for a swim.Dial with Compare.
 func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
-	var x core.Comparison
+	var x core.DeltaSync
 	var digest []byte
 	hello := func() envelope.Message {
 		var user []byte
@@ -57,7 +57,7 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 		}
 		return nil, err
 	}
-	e.driver.Step(func(s *core.Core, _ time.Time) { s.Reconciler().Compared(&x) })
+	e.driver.Step(func(s *core.Core, _ time.Time) { s.Reconciler().DeltaSyncEnded(&x) })
 	if x.Ended == swim.Settled {
 		e.report.Meter.Report(meter.SyncDifferences, x.Differences)
 	} else {
@@ -78,7 +78,7 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 }
 
 // converse is the dialer's side after the hello. first is the answer to the hello.
-func (e *Exchanger) converse(c *stream.Conn, x *core.Comparison, first *Remote) error {
+func (e *Exchanger) converse(c *stream.Conn, x *core.DeltaSync, first *Remote) error {
 	if first.sync == nil {
 		e.driver.Read(func(s *core.Core) { s.Reconciler().AnsweredWithTable(x, first.count()) })
 		return nil
@@ -114,9 +114,9 @@ func (e *Exchanger) converse(c *stream.Conn, x *core.Comparison, first *Remote) 
 	}
 }
 
-// answerComparison is the listener's side. For notifyUser see Dial.
-func (e *Exchanger) answerComparison(c *stream.Conn, hello *Remote) (notifyUser func(), err error) {
-	var x core.Comparison
+// serveDeltaSync is the listener's side. For notifyUser see Dial.
+func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser func(), err error) {
+	var x core.DeltaSync
 	user, in := hello.user, hello
 	for {
 		in.host = hello.host
@@ -150,7 +150,7 @@ func (e *Exchanger) answerComparison(c *stream.Conn, hello *Remote) (notifyUser 
 
 // answerTurn answers one message of the dialer, and reports whether another one may follow. It holds a place
 // for push/pulls only during this turn, because silent dialers would otherwise use the places up.
-func (e *Exchanger) answerTurn(c *stream.Conn, x *core.Comparison, in *Remote) (goesOn bool, err error) {
+func (e *Exchanger) answerTurn(c *stream.Conn, x *core.DeltaSync, in *Remote) (goesOn bool, err error) {
 	leave, err := c.TakePushPullPlace()
 	if err != nil {
 		return false, err
@@ -193,7 +193,7 @@ func (e *Exchanger) readTurn(c *stream.Conn, kind wire.Type) (*Remote, error) {
 }
 
 // respond gives a message to the protocol, and returns the next one of this side.
-func (e *Exchanger) respond(x *core.Comparison, in *Remote) (*tableState, *wire.Sync, error) {
+func (e *Exchanger) respond(x *core.DeltaSync, in *Remote) (*tableState, *wire.Sync, error) {
 	if kind := in.sync.Kind; in.count() > 0 && kind != wire.SyncGive && kind != wire.SyncLast {
 		return nil, nil, wire.ErrSync
 	}

@@ -61,9 +61,9 @@ func (v *viewer) effects() *swim.Effects {
 }
 
 // compare lets two cores talk. It returns the dialer's side, the kinds of the messages, and their bytes without headers.
-func compare(t testing.TB, dialer, listener *viewer) (x *Comparison, kinds []wire.SyncKind, size int) {
+func compare(t testing.TB, dialer, listener *viewer) (x *DeltaSync, kinds []wire.SyncKind, size int) {
 	t.Helper()
-	var sides [2]Comparison
+	var sides [2]DeltaSync
 	for i, turn := 1, dialer.Reconciler().Hello(&sides[0]); turn.Sync.Kind != 0; i++ {
 		to, encoded := []*viewer{dialer, listener}[i%2], turn.Sync.Append(nil)
 		kinds, size = append(kinds, turn.Sync.Kind), size+len(encoded)
@@ -349,7 +349,7 @@ func TestListenerRefusesMoreThanItsShare(t *testing.T) {
 		"after the end":             {[]wire.Sync{hello, give(0), give(0)}, false},
 		"states instead of a table": {[]wire.Sync{{Kind: wire.SyncHello, Members: 1, Ask: 16}, give(0)}, false},
 	} {
-		v, x := newViewer(0, 400), new(Comparison)
+		v, x := newViewer(0, 400), new(DeltaSync)
 		for i := range c.says {
 			if _, err := v.Reconciler().Respond(x, &c.says[i], nil); (err == nil) != (c.ok || i < len(c.says)-1) {
 				t.Errorf("%s: message %d: %v", what, i, err)
@@ -361,11 +361,11 @@ func TestListenerRefusesMoreThanItsShare(t *testing.T) {
 // FuzzComparison gives one side any messages. It must end after a few, and send no more than its table would take.
 func FuzzComparison(f *testing.F) {
 	other := newViewer(1, 42)
-	for _, first := range []wire.Sync{other.Reconciler().Hello(new(Comparison)).Sync, {Kind: wire.SyncSymbols, Members: 42, Symbols: other.table.Symbols(16)}, {Kind: wire.SyncEqual, User: true}} {
+	for _, first := range []wire.Sync{other.Reconciler().Hello(new(DeltaSync)).Sync, {Kind: wire.SyncSymbols, Members: 42, Symbols: other.table.Symbols(16)}, {Kind: wire.SyncEqual, User: true}} {
 		f.Add(first.Kind != wire.SyncHello, first.Append(nil), []byte{1, 4, 0, 4}, []byte{1, 5, 0, 0, 0, 1})
 	}
 	f.Fuzz(func(t *testing.T, dials bool, a, b, c []byte) {
-		v, x, symbols, states := newViewer(0, 40), new(Comparison), 0, 0
+		v, x, symbols, states := newViewer(0, 40), new(DeltaSync), 0, 0
 		if dials {
 			v.Reconciler().Hello(x)
 		}
@@ -391,7 +391,7 @@ func FuzzComparison(f *testing.F) {
 
 // roundsOf runs the push/pulls of v for a time, and returns their kinds: T for a whole table, C for a comparison with
 // the user state, and x for one without. end says how each comparison ends.
-func (v *viewer) roundsOf(d time.Duration, end Comparison) (kinds string) {
+func (v *viewer) roundsOf(d time.Duration, end DeltaSync) (kinds string) {
 	for until := v.now.Add(d); v.NextDeadline().Before(until); {
 		v.now = v.NextDeadline()
 		v.Expire(v.now)
@@ -405,7 +405,7 @@ func (v *viewer) roundsOf(d time.Duration, end Comparison) (kinds string) {
 				kinds += "C"
 			}
 			if dial.Compare {
-				v.Reconciler().Compared(&end)
+				v.Reconciler().DeltaSyncEnded(&end)
 			}
 			v.Dialed(v.now, dial.ID, true)
 		}
@@ -414,7 +414,7 @@ func (v *viewer) roundsOf(d time.Duration, end Comparison) (kinds string) {
 }
 
 func TestRoundsOfPushPull(t *testing.T) {
-	equal := Comparison{Ended: swim.Settled}
+	equal := DeltaSync{Ended: swim.Settled}
 	count := func(kinds string) [3]int {
 		b := []byte(kinds)
 		return [3]int{bytes.Count(b, []byte("T")), bytes.Count(b, []byte("C")), bytes.Count(b, []byte("x"))}
@@ -435,7 +435,7 @@ func TestRoundsOfPushPull(t *testing.T) {
 	}
 
 	v := newViewer(0, 2000)
-	if got := v.roundsOf(time.Hour, Comparison{Ended: swim.WholeTable}); got != "CCCTTTCTTTCTTTCTT" {
+	if got := v.roundsOf(time.Hour, DeltaSync{Ended: swim.WholeTable}); got != "CCCTTTCTTTCTTTCTT" {
 		t.Errorf("among members that answer with tables: %s", got)
 	}
 	if got := v.roundsOf(450*time.Second, equal); got != "TC" {
@@ -445,7 +445,7 @@ func TestRoundsOfPushPull(t *testing.T) {
 	v = newViewer(0, 1000)
 	v.roundsOf(61*time.Second, equal)
 	v.hurry(v.now, reconcile.Steady)
-	if got := v.roundsOf(100*time.Second, Comparison{Ended: swim.TooDifferent}); got != "x" {
+	if got := v.roundsOf(100*time.Second, DeltaSync{Ended: swim.TooDifferent}); got != "x" {
 		t.Errorf("after an extra round with whole tables: %s", got)
 	}
 
@@ -464,7 +464,7 @@ func TestUserStateTravelsDuringAMassStart(t *testing.T) {
 	for range 600 {
 		until := v.now.Add(time.Second)
 		v.hurry(v.now, reconcile.Hasty)
-		kinds += v.roundsOf(time.Second, Comparison{Ended: swim.TooDifferent})
+		kinds += v.roundsOf(time.Second, DeltaSync{Ended: swim.TooDifferent})
 		v.now = until
 	}
 	if regular, extra := bytes.Count([]byte(kinds), []byte("C")), bytes.Count([]byte(kinds), []byte("x")); regular != 3 || extra < 10 {
@@ -499,7 +499,7 @@ func BenchmarkComparison(b *testing.B) {
 					for _, m := range listener.table.All()[2:][:changed] {
 						listener.table.SetIncarnation(m, m.Incarnation()^2)
 					}
-					var sides [2]Comparison
+					var sides [2]DeltaSync
 					for i, turn := 1, dialer.Reconciler().Hello(&sides[0]); turn.Sync.Kind != 0; i++ {
 						turn, _ = []*viewer{dialer, listener}[i%2].Reconciler().Respond(&sides[i%2], &turn.Sync, nil)
 					}
@@ -524,7 +524,7 @@ func TestJoiningALargeClusterIsSilent(t *testing.T) {
 		if v.Queued() != want || v.table.Live() != members {
 			t.Errorf("%d of %d members, updates about %d", v.table.Live(), members, v.Queued())
 		}
-		if got := v.roundsOf(5*time.Second, Comparison{Ended: swim.Settled}); got != "x" {
+		if got := v.roundsOf(5*time.Second, DeltaSync{Ended: swim.Settled}); got != "x" {
 			t.Errorf("%d members: rounds %s", members, got)
 		}
 	}
@@ -542,7 +542,7 @@ func TestMassStartHastensComparisons(t *testing.T) {
 		join(1 + i)
 	}
 	v.ForgetUpdates()
-	equal, during := Comparison{Ended: swim.Settled}, ""
+	equal, during := DeltaSync{Ended: swim.Settled}, ""
 	for i := range 500 { // for ten seconds
 		join(2000 + i)
 		until := v.now.Add(20 * time.Millisecond)

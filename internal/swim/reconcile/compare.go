@@ -27,8 +27,8 @@ import (
 //
 // To v0.7.0 a hello is a push/pull without states. It answers with its table.
 
-// Comparison is one side of that conversation. The listener begins with the zero value, and the dialer with Hello.
-type Comparison struct {
+// DeltaSync is one side of that conversation. The listener begins with the zero value, and the dialer with Hello.
+type DeltaSync struct {
 	Ended       swim.Ending
 	Differences int // how many members differ; only known when Ended is Settled
 
@@ -59,8 +59,8 @@ func symbolShare(members uint32) int { return int(max(fewestSymbols, min(members
 func (r *Reconciler) viewSize() uint32 { return uint32(r.table.Live()) }
 
 // Hello begins the dialer's side.
-func (r *Reconciler) Hello(x *Comparison) swim.Turn {
-	*x = Comparison{said: wire.SyncHello}
+func (r *Reconciler) Hello(x *DeltaSync) swim.Turn {
+	*x = DeltaSync{said: wire.SyncHello}
 	ask := min(max(2*r.rounds.differed, fewestSymbols), maxFirstSymbols)
 	hello := wire.Sync{Kind: wire.SyncHello, Members: r.viewSize(), View: r.table.Fingerprint(), Ask: uint16(ask)}
 	return swim.Turn{Sync: hello, Cluster: r.cluster}
@@ -68,7 +68,7 @@ func (r *Reconciler) Hello(x *Comparison) swim.Turn {
 
 // AnsweredWithTable ends the dialer's side, because the listener has answered the hello with a table of that many
 // entries. The listener has learned nothing then. If it lacks many members, it may have restarted, and needs this node's table now.
-func (r *Reconciler) AnsweredWithTable(x *Comparison, entries int) {
+func (r *Reconciler) AnsweredWithTable(x *DeltaSync, entries int) {
 	x.Ended = swim.WholeTable
 	if entries < r.table.Live()-r.table.Live()/lackingShare {
 		x.Ended = swim.TooDifferent
@@ -78,7 +78,7 @@ func (r *Reconciler) AnsweredWithTable(x *Comparison, entries int) {
 // Respond handles a message of the other side, and returns the next turn of this one. cluster is
 // from the header of the message. Respond overwrites in.Symbols. The caller merges the states
 // of a give or a last afterwards, with Origin.Partial. The only error is wire.ErrSync.
-func (r *Reconciler) Respond(x *Comparison, in *wire.Sync, cluster []byte) (out swim.Turn, err error) {
+func (r *Reconciler) Respond(x *DeltaSync, in *wire.Sync, cluster []byte) (out swim.Turn, err error) {
 	if !x.expects(in) {
 		return out, wire.ErrSync
 	}
@@ -116,7 +116,7 @@ func (r *Reconciler) Respond(x *Comparison, in *wire.Sync, cluster []byte) (out 
 }
 
 // expects reports whether in may follow the last message of this side.
-func (x *Comparison) expects(in *wire.Sync) bool {
+func (x *DeltaSync) expects(in *wire.Sync) bool {
 	bringsUserState := x.said == wire.SyncEqual && in.Kind == wire.SyncGive
 	if x.Ended != swim.Unfinished && !bringsUserState {
 		return false
@@ -139,13 +139,13 @@ func (x *Comparison) expects(in *wire.Sync) bool {
 }
 
 // maySend reports whether the listener may answer with n further symbols.
-func (x *Comparison) maySend(n int) bool {
+func (x *DeltaSync) maySend(n int) bool {
 	return n != 0 && n <= wire.MaxSymbols && x.symbols+n <= x.share
 }
 
 // answerHello returns equal or symbols. It sends no symbols if the sizes of the views differ too much. Nor does
 // it if the dialer may belong to another cluster, because only whole tables can tell: see Core.MayMerge.
-func (r *Reconciler) answerHello(x *Comparison, in *wire.Sync, cluster []byte) (out swim.Turn) {
+func (r *Reconciler) answerHello(x *DeltaSync, in *wire.Sync, cluster []byte) (out swim.Turn) {
 	ids := swim.ReceivedIDs(cluster)
 	bothHaveIDs := len(ids) > 0 && len(r.cluster) > 0
 	size := r.viewSize()
@@ -168,14 +168,14 @@ func (r *Reconciler) answerHello(x *Comparison, in *wire.Sync, cluster []byte) (
 }
 
 // symbolsTurn sends the first n symbols. It repeats those of an earlier answer, because the view may have changed since.
-func (r *Reconciler) symbolsTurn(x *Comparison, n int) swim.Turn {
+func (r *Reconciler) symbolsTurn(x *DeltaSync, n int) swim.Turn {
 	x.symbols += n
 	x.latest = n
 	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: r.viewSize(), Symbols: slices.Clone(r.table.Symbols(n))}}
 }
 
 // findDifference handles the listener's symbols.
-func (r *Reconciler) findDifference(x *Comparison, in *wire.Sync) (out swim.Turn) {
+func (r *Reconciler) findDifference(x *DeltaSync, in *wire.Sync) (out swim.Turn) {
 	if x.said == wire.SyncHello {
 		x.share = symbolShare(in.Members)
 	}
@@ -205,7 +205,7 @@ func ranksOf(elements []uint64) []uint32 {
 
 // askForMore follows received symbols that were too few for a difference of about that many
 // elements. It ends the comparison if the listener may not send enough symbols.
-func (x *Comparison) askForMore(received, about int) swim.Turn {
+func (x *DeltaSync) askForMore(received, about int) swim.Turn {
 	wanted := max(sketch.Needed(about), 2*received)
 	ask := min(wanted, x.share-x.symbols, wire.MaxSymbols)
 	tooFew := ask <= max(received, about+about/4)

@@ -85,9 +85,9 @@ func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members 
 	if r.extra {
 		return d, 1
 	}
-	mayCompare := r.triesHello()
+	mayDeltaSync := r.triesHello()
 	needsKeys := r.p.Identity.On && (r.wants(stormy) || lacksKeys)
-	d.Compare = mayCompare && r.Compares() && !needsKeys
+	d.Compare = mayDeltaSync && r.UsesDeltaSync() && !needsKeys
 	if at := now.Sub(r.table.Epoch()); at >= r.userDue {
 		d.User = true
 		r.userDue = at + r.p.PushPullInterval
@@ -110,8 +110,10 @@ func (r *Reconciler) Closed() int {
 	return int(r.open)
 }
 
-// Compares reports whether this node compares its table at all.
-func (r *Reconciler) Compares() bool { return r.table.Live() > swim.FewMembers || r.p.AlwaysCompare }
+// UsesDeltaSync reports whether this node compares its table at all.
+func (r *Reconciler) UsesDeltaSync() bool {
+	return r.table.Live() > swim.FewMembers || r.p.AlwaysCompare
+}
 
 // triesHello reports whether the regular round that begins may be a comparison, after the answers to the last ones.
 func (r *Reconciler) triesHello() bool {
@@ -123,8 +125,8 @@ func (r *Reconciler) triesHello() bool {
 	return true
 }
 
-// Compared handles the end of a Comparison that this node has begun.
-func (r *Reconciler) Compared(x *Comparison) {
+// DeltaSyncEnded handles the end of a Comparison that this node has begun.
+func (r *Reconciler) DeltaSyncEnded(x *DeltaSync) {
 	switch x.Ended {
 	case swim.Settled:
 		r.wholes = 0
@@ -194,7 +196,7 @@ func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
 
 // planExtra is Sooner for an extra round.
 func (r *Reconciler) planExtra(now, next time.Time) (due time.Time, ok bool) {
-	if r.wholes > 0 || !r.Compares() {
+	if r.wholes > 0 || !r.UsesDeltaSync() {
 		return due, false
 	}
 	if !r.wants(Steady) && !r.wants(Hasty) {
