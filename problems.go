@@ -127,8 +127,8 @@ func (e *examination) membership(c *core.Condition) {
 	}
 }
 
-// refusalCounts is shorter than problem.Restart, so that a single refused join is no problem.
-const refusalCounts = 30 * time.Second
+// refusalWindow is shorter than problem.Restart, so that a single refused join is no problem.
+const refusalWindow = 30 * time.Second
 
 // seedFacts is what a node knows of its seeds and its joins.
 type seedFacts struct {
@@ -172,7 +172,7 @@ func (e *examination) readSeeds(c *core.Condition, joinErr error) (f seedFacts) 
 	f.joinFailed = e.status.JoinError != "" && !errors.Is(joinErr, joining.ErrNobodyElse)
 	f.hasList = len(c.Listed) > 0 && e.report.Seeds.Current()
 	f.isNew = !e.report.HasJoined()
-	f.isRefused = time.Since(e.report.Seeds.LastRefusal()) < refusalCounts
+	f.isRefused = time.Since(e.report.Seeds.LastRefusal()) < refusalWindow
 	if f.hasList {
 		f.missesOthers = f.absent.Text != ""
 	} else {

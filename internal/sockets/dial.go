@@ -92,11 +92,11 @@ func prefer(ctx context.Context, first, second dialFunc) (net.Conn, error) {
 		}
 	}
 	<-done
-	otherErrCounts := otherErr != errNotTried && !refused
+	otherErrApplies := otherErr != errNotTried && !refused
 	switch {
 	case err == nil && otherErr == nil:
 		other.Close()
-	case err != nil && (otherErr == nil || otherErrCounts):
+	case err != nil && (otherErr == nil || otherErrApplies):
 		return other, otherErr
 	}
 	return conn, err

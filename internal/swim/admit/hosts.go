@@ -77,9 +77,9 @@ func (g *Gate) pingIsRecent(now, pinged time.Time) bool {
 
 const translatedFor = 3
 
-// portCounts reports whether a member on that host would send from the port that it announces. Between
+// portApplies reports whether a member on that host would send from the port that it announces. Between
 // hosts, ports may be mapped until a ping has shown that they are not.
-func (g *Gate) portCounts(now time.Time, host netip.Addr) bool {
+func (g *Gate) portApplies(now time.Time, host netip.Addr) bool {
 	if !g.p.SendsFromOwnPort || g.pingIsRecent(now, g.hosts.portsTranslated) {
 		return false
 	}
@@ -116,7 +116,7 @@ func (g *Gate) SentByMember(now time.Time) bool {
 	if sender.Addr() == h.alias && g.pingIsRecent(now, h.aliasSeen) { // a member sends from a host that it does not announce
 		return true
 	}
-	anyPort := !g.portCounts(now, sender.Addr())
+	anyPort := !g.portApplies(now, sender.Addr())
 	if anyPort {
 		sender = netip.AddrPortFrom(sender.Addr(), 0)
 	}

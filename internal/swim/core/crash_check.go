@@ -179,9 +179,9 @@ func (a *crashCheck) refuteTime() time.Duration { return a.timeout * 3 / 4 }
 func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
 	silenceMisleads := a.paused || c.health.Starved() || c.crashChecks.wiresAreReset(now)
-	silenceCounts := a.refusals > 0 || !silenceMisleads
+	silenceIsEvidence := a.refusals > 0 || !silenceMisleads
 	if silent >= max(c.p.AlarmTime(), crashCheckTimeouts*a.timeout) || c.health.WaitsToHear(now) {
-		if !silenceCounts || !a.declareCrashed(c, now) {
+		if !silenceIsEvidence || !a.declareCrashed(c, now) {
 			c.endCrashCheck(a.member)
 		}
 		return
@@ -191,7 +191,7 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 		return
 	}
 	grace := c.health.Grace(now.Sub(a.timer.At())) // if this process runs late, the ack is probably late too
-	if silenceCounts && silent >= a.timeout+grace {
+	if silenceIsEvidence && silent >= a.timeout+grace {
 		a.testify(c, now)
 	}
 	a.tried = now

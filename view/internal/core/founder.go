@@ -192,9 +192,9 @@ func (f *founder) emptied(s state.Seat) bool {
 	return ok && r.Disk != s.Disk
 }
 
-func count[T any](all []T, counts func(T) bool) (n int) {
+func count[T any](all []T, matches func(T) bool) (n int) {
 	for _, x := range all {
-		if counts(x) {
+		if matches(x) {
 			n++
 		}
 	}
