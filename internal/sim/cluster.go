@@ -34,10 +34,10 @@ type Cluster struct {
 	OnStray func(to netip.AddrPort, size int)
 
 	options  Options
-	crowd    *core.Crowd // with Options.Shared
-	hosts    []*Node     // by Node.host
-	rng      *rand.Rand  // for the random choices of Cluster itself
-	places   *rand.Rand  // for places in rosters, on which nothing else depends
+	shared   *core.SharedMembers // with Options.Shared
+	hosts    []*Node             // by Node.host
+	rng      *rand.Rand          // for the random choices of Cluster itself
+	places   *rand.Rand          // for places in rosters, on which nothing else depends
 	streams  map[uint64]*stream
 	marks    map[uint64]func()                // the functions given to After
 	lastID   uint64                           // of streams, marks and partitions
@@ -142,14 +142,14 @@ func (c *Cluster) startWarm() {
 		records[i] = n.Core.Member(n.Name).Record
 	}
 	if c.options.Shared {
-		c.crowd = core.NewCrowd(epoch, records)
+		c.shared = core.NewSharedMembers(epoch, records)
 		joined := slices.Repeat([]bool{true}, len(nodes))
 		for _, n := range nodes {
 			if c.options.Borrowed {
-				n.loan = n.Core.Borrow(epoch, c.crowd)
+				n.loan = n.Core.Borrow(epoch, c.shared)
 			} else {
 				copy(n.joined, joined)
-				n.Core.KnowCrowd(epoch, c.crowd)
+				n.Core.KnowShared(epoch, c.shared)
 			}
 			c.wake(n)
 		}
@@ -235,8 +235,8 @@ func (c *Cluster) step() bool {
 		f := c.marks[ev.ID]
 		delete(c.marks, ev.ID)
 		f()
-		if c.crowd != nil {
-			c.crowd.EndStep(false)
+		if c.shared != nil {
+			c.shared.EndStep(false)
 		}
 		return c.err == nil
 	}
@@ -258,8 +258,8 @@ func (c *Cluster) step() bool {
 	if n.up {
 		c.perform(n)
 	}
-	if c.crowd != nil {
-		c.crowd.EndStep(ev.Kind == simnet.Stream)
+	if c.shared != nil {
+		c.shared.EndStep(ev.Kind == simnet.Stream)
 	}
 	return c.err == nil
 }

@@ -29,7 +29,7 @@ func TestBorrowedListsChangeNothing(t *testing.T) {
 				records = append(records, n.Core.Member(n.Name).Record)
 			}
 			for _, n := range c.live() {
-				n.Core.Borrow(epoch, core.NewCrowd(epoch, records))
+				n.Core.Borrow(epoch, core.NewSharedMembers(epoch, records))
 				c.wake(n)
 			}
 		}

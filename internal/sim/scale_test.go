@@ -232,7 +232,7 @@ func (s *scale) until(c *Cluster, limit time.Duration, done func() bool) float64
 
 func (s *scale) check(c *Cluster) {
 	c.must(s.t)
-	if c.crowd != nil && !c.crowd.Intact() {
+	if c.shared != nil && !c.shared.Intact() {
 		s.t.Fatal("a core has changed a member that all cores share")
 	}
 }

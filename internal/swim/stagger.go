@@ -20,22 +20,22 @@ import (
 // Stagger returns how long this node waits before it acts, where the result of one node serves all. The number of nodes
 // that have acted doubles with each step. So if the result spreads within a step, at most 2·few nodes act on average. And a node
 // that hears no result, because it alone has the reason, waits log2(crowd/few) steps at most.
-func Stagger(rng *rand.Rand, crowd, few int, step time.Duration) time.Duration {
-	return time.Duration(math.Log2(1+drawPlace(rng, crowd, few)/float64(few)) * float64(step))
+func Stagger(rng *rand.Rand, nodes, few int, step time.Duration) time.Duration {
+	return time.Duration(math.Log2(1+drawPlace(rng, nodes, few)/float64(few)) * float64(step))
 }
 
 // Spread is Stagger where a result may never come. After the first few, one node acts in each gap on average.
-func Spread(rng *rand.Rand, crowd, few int, gap time.Duration) time.Duration {
-	return time.Duration(drawPlace(rng, crowd, few) * float64(gap))
+func Spread(rng *rand.Rand, nodes, few int, gap time.Duration) time.Duration {
+	return time.Duration(drawPlace(rng, nodes, few) * float64(gap))
 }
 
 // AmongFirst reports whether this node is one of the few that act at once.
-func AmongFirst(rng *rand.Rand, crowd, few int) bool { return drawPlace(rng, crowd, few) == 0 }
+func AmongFirst(rng *rand.Rand, nodes, few int) bool { return drawPlace(rng, nodes, few) == 0 }
 
 // drawPlace returns how far this node stands behind the first few.
-func drawPlace(rng *rand.Rand, crowd, few int) float64 {
-	if crowd <= few {
+func drawPlace(rng *rand.Rand, nodes, few int) float64 {
+	if nodes <= few {
 		return 0
 	}
-	return max(0, rng.Float64()*float64(crowd)-float64(few))
+	return max(0, rng.Float64()*float64(nodes)-float64(few))
 }

@@ -128,27 +128,27 @@ func (c *Core) Survey(now time.Time, f func(n *swim.Node, incarnation uint32, ch
 // ViewHash returns a hash of the members that are alive or suspect, for users.
 func (c *Core) ViewHash() uint64 { return c.table.ViewHash() }
 
-// Crowd and Loan let the cores of a large simulation share their members.
+// SharedMembers and Loan let the cores of a large simulation share their members.
 type (
-	Crowd = table.Crowd
-	Loan  = table.Loan
+	SharedMembers = table.SharedMembers
+	Loan          = table.Loan
 )
 
-// NewCrowd returns a crowd of members that are alive at incarnation 1.
-func NewCrowd(now time.Time, members []*swim.Record) *Crowd {
-	return table.NewCrowd(now, members, newLocal(details{shared: true}))
+// NewSharedMembers returns a crowd of members that are alive at incarnation 1.
+func NewSharedMembers(now time.Time, members []*swim.Record) *SharedMembers {
+	return table.NewSharedMembers(now, members, newLocal(details{shared: true}))
 }
 
-// KnowCrowd has the same effects as Know with the other members of the crowd. The core must be one of
+// KnowShared has the same effects as Know with the other members of the crowd. The core must be one of
 // the crowd, must have started when the crowd was made, and must know only itself.
-func (c *Core) KnowCrowd(now time.Time, cr *Crowd) {
-	cr.Share(&c.table)
+func (c *Core) KnowShared(now time.Time, shared *SharedMembers) {
+	shared.Share(&c.table)
 	c.Know(now, nil)
 }
 
-// Borrow is KnowCrowd with borrowed lists. The core may run until the next call of Borrow or Resume.
-func (c *Core) Borrow(now time.Time, cr *Crowd) *Loan {
-	l := cr.Lend(&c.table)
+// Borrow is KnowShared with borrowed lists. The core may run until the next call of Borrow or Resume.
+func (c *Core) Borrow(now time.Time, shared *SharedMembers) *Loan {
+	l := shared.Lend(&c.table)
 	c.Know(now, nil)
 	return l
 }

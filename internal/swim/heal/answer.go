@@ -32,10 +32,10 @@ func (h *Search) Announced(now time.Time, name string) {
 	}
 }
 
-func (h *Search) planDial(now time.Time, l *lost, crowd int) {
+func (h *Search) planDial(now time.Time, l *lost, nodes int) {
 	l.answered = true
 	if l.dialAt.IsZero() {
-		l.dialAt = now.Add(swim.Stagger(h.rng, crowd, 1, h.step()))
+		l.dialAt = now.Add(swim.Stagger(h.rng, nodes, 1, h.step()))
 	}
 }
 

@@ -7,10 +7,10 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Crowd is for simulations: it holds the members of a cluster once for all its cores. Each table points
+// SharedMembers is for simulations: it holds the members of a cluster once for all its cores. Each table points
 // to the shared members, and copies one when it hands it out: see Table.Own. So a member takes 17
 // bytes in each table instead of 65, and 10,000 cores fit into 2 GB. All cores must run in one goroutine.
-type Crowd struct {
+type SharedMembers struct {
 	table   Table
 	mark    *Local   // the Local of each shared member
 	intact  []Member // what the shared members were at first
@@ -27,13 +27,13 @@ type copied struct {
 	own, from *Member
 }
 
-// crowdRoom is how many members can join before the lists of each table have to grow.
-const crowdRoom = 64
+// sharedRoom is how many members can join before the lists of each table have to grow.
+const sharedRoom = 64
 
-// NewCrowd returns a crowd of members that are alive at incarnation 1. No other member may have mark as its Local.
-func NewCrowd(now time.Time, members []*swim.Record, mark *Local) *Crowd {
-	cr := &Crowd{mark: mark}
-	cr.table.Reserve(len(members) + crowdRoom)
+// NewSharedMembers returns a crowd of members that are alive at incarnation 1. No other member may have mark as its Local.
+func NewSharedMembers(now time.Time, members []*swim.Record, mark *Local) *SharedMembers {
+	cr := &SharedMembers{mark: mark}
+	cr.table.Reserve(len(members) + sharedRoom)
 	for _, r := range members {
 		m := cr.table.Insert(r, 1, now)
 		m.Local = mark
@@ -47,7 +47,7 @@ func NewCrowd(now time.Time, members []*swim.Record, mark *Local) *Crowd {
 
 // Share adds the other members of the crowd to t. t must hold one member of the crowd, which was inserted
 // when the crowd was made.
-func (cr *Crowd) Share(t *Table) {
+func (cr *SharedMembers) Share(t *Table) {
 	from := &cr.table
 	self := int(from.names.indexOf(from.Named(t.all[0].Name()), from.all))
 	t.Reserve(cap(from.all))
@@ -70,12 +70,12 @@ func (cr *Crowd) Share(t *Table) {
 	}
 	t.sorted = from.sorted
 	t.counts = from.counts
-	t.crowd = cr
+	t.shared = cr
 	t.sketch = slices.Clone(from.sketch)
 }
 
 // copyFor replaces m in t by a copy if m is shared, and returns what t has then.
-func (cr *Crowd) copyFor(t *Table, m *Member) *Member {
+func (cr *SharedMembers) copyFor(t *Table, m *Member) *Member {
 	if m == nil || m.Local != cr.mark {
 		return m
 	}
@@ -94,8 +94,8 @@ func (cr *Crowd) copyFor(t *Table, m *Member) *Member {
 // EndStep must be called after each step of a core. stream says that the step has handled a stream. A
 // push/pull looks up every member and keeps no pointer to those that it does not change. So after such a
 // step, the table shares these members again.
-func (cr *Crowd) EndStep(stream bool) {
-	if stream && len(cr.copies) > crowdRoom {
+func (cr *SharedMembers) EndStep(stream bool) {
+	if stream && len(cr.copies) > sharedRoom {
 		for _, c := range cr.copies {
 			unchanged := *c.from
 			unchanged.Local = nil
@@ -110,7 +110,7 @@ func (cr *Crowd) EndStep(stream bool) {
 
 // Intact reports whether no core has changed a shared member. If it returns false, a call of
 // Table.Own is missing. A core with a Loan must be resumed afterwards.
-func (cr *Crowd) Intact() bool {
+func (cr *SharedMembers) Intact() bool {
 	cr.suspend()
 	return slices.EqualFunc(cr.table.all, cr.intact, func(m *Member, was Member) bool { return *m == was })
 }
@@ -121,9 +121,9 @@ func (cr *Crowd) Intact() bool {
 // Only one core runs at a time. Resume takes the differences of the last core out of the lists, and puts
 // those of the next one in. The core then runs the usual code on a complete table.
 //
-// A core may add up to crowdRoom newcomers. It must not reap a member.
+// A core may add up to sharedRoom newcomers. It must not reap a member.
 type Loan struct {
-	crowd     *Crowd
+	shared    *SharedMembers
 	table     *Table
 	swaps     []swap
 	newcomers []*Member // the members that are not in the crowd
@@ -137,7 +137,7 @@ type swap struct {
 }
 
 // Lend is Share with borrowed lists. The core may run until the next call of Lend or Resume.
-func (cr *Crowd) Lend(t *Table) *Loan {
+func (cr *SharedMembers) Lend(t *Table) *Loan {
 	cr.suspend()
 	own := t.all[0]
 	from := &cr.table
@@ -146,7 +146,7 @@ func (cr *Crowd) Lend(t *Table) *Loan {
 	t.ranked = from.ranked
 	t.sorted = from.sorted
 	t.counts = from.counts
-	t.crowd = cr
+	t.shared = cr
 	t.sketch = slices.Clone(from.sketch)
 	if cr.orders == nil {
 		from.tags = make([]byte, 0, cap(from.all))
@@ -156,25 +156,25 @@ func (cr *Crowd) Lend(t *Table) *Loan {
 		}
 	}
 	t.tags = from.tags
-	l := &Loan{crowd: cr, table: t, swaps: []swap{{&t.all[self], own}}}
+	l := &Loan{shared: cr, table: t, swaps: []swap{{&t.all[self], own}}}
 	l.Resume()
 	return l
 }
 
 // Running reports whether the core may run.
-func (l *Loan) Running() bool { return l.crowd.running == l }
+func (l *Loan) Running() bool { return l.shared.running == l }
 
 // Resume lets the core run. All other cores that have borrowed from the crowd must not run until they are resumed.
 func (l *Loan) Resume() {
 	if l.Running() {
 		return
 	}
-	l.crowd.suspend()
-	l.crowd.running = l
+	l.shared.suspend()
+	l.shared.running = l
 	l.swap()
 	t := l.table
 	for i, m := range l.newcomers {
-		index := l.crowd.table.Len() + i
+		index := l.shared.table.Len() + i
 		t.all[index] = m
 		t.names.put(t.names.hashOf(m), index)
 	}
@@ -188,7 +188,7 @@ func (l *Loan) swap() {
 }
 
 // suspend takes the differences of the running core out of the lists.
-func (cr *Crowd) suspend() {
+func (cr *SharedMembers) suspend() {
 	l := cr.running
 	if l == nil {
 		return
@@ -196,7 +196,7 @@ func (cr *Crowd) suspend() {
 	t := l.table
 	size := cr.table.Len()
 	known := size + len(l.newcomers)
-	if t.Len() < known || t.Len() > size+crowdRoom {
+	if t.Len() < known || t.Len() > size+sharedRoom {
 		panic("swim: a core with borrowed lists has reaped a member, or has too many newcomers")
 	}
 	l.newcomers = append(l.newcomers, t.all[known:]...)
@@ -219,10 +219,10 @@ func (l *Loan) changeOrder(known int) {
 		key += m.node.Name + "\n"
 	}
 	old := t.byRank()
-	if l.crowd.orders[key] == nil {
-		l.crowd.orders[key] = append(make([]uint32, 0, cap(old)), old...)
+	if l.shared.orders[key] == nil {
+		l.shared.orders[key] = append(make([]uint32, 0, cap(old)), old...)
 	}
-	t.ranked = l.crowd.orders[key]
+	t.ranked = l.shared.orders[key]
 	for _, m := range t.all[known:] {
 		i, _ := t.search(old, m)
 		old = slices.Delete(old, i, i+1)

@@ -30,9 +30,9 @@ type Table struct {
 	picked []*Member // memory of Pick
 	tags   []byte    // see FindByTag
 
-	sketch sketch.Sketch // read with Symbols
-	crowd  *Crowd        // nil except in simulations: see Own
-	zones  *zones        // nil unless the program names zones
+	sketch sketch.Sketch  // read with Symbols
+	shared *SharedMembers // nil except in simulations: see Own
+	zones  *zones         // nil unless the program names zones
 }
 
 // Summary is what a Table of any kind says about all its members together.
@@ -77,8 +77,8 @@ func (t *Table) Find(name []byte) *Member { return t.Own(t.names.find(name, t.al
 // Own returns m, which may be nil. In a simulation with a Crowd it returns the copy that this table may
 // change. Code that takes a member from All must call Own before it changes or keeps the member.
 func (t *Table) Own(m *Member) *Member {
-	if t.crowd != nil {
-		return t.crowd.copyFor(t, m)
+	if t.shared != nil {
+		return t.shared.copyFor(t, m)
 	}
 	return m
 }

@@ -100,17 +100,17 @@ func (c *coordinator) cut() bool {
 
 // mayPropose reports whether a change may become the next view at all.
 func (c *coordinator) mayPropose(change *state.Change) bool {
-	if c.isCrowded() && !removesMembers(change) {
+	if c.hasTooManyUnsettled() && !removesMembers(change) {
 		return false
 	}
 	isFirstView := c.state().Number == 0
 	return !isFirstView || c.mayBegin(change)
 }
 
-// isCrowded reports whether only departures may make further views. A drain of too many keys to
+// hasTooManyUnsettled reports whether only departures may make further views. A drain of too many keys to
 // name keeps views from settling, and members keep only maxViews. The second half of those is
 // reserved for departures.
-func (c *coordinator) isCrowded() bool {
+func (c *coordinator) hasTooManyUnsettled() bool {
 	unsettled := c.state().Number - max(c.settled, c.partial.View)
 	return c.settled > 0 && unsettled >= maxViews/2
 }
