@@ -27,7 +27,7 @@ func TestBlockedLoggerThatNamesFilesHoldsUpNobody(t *testing.T) {
 			})
 			l := New(nil, log.New(blocked, "", flags), nil)
 			began := time.Now()
-			l.Write(Deaf)
+			l.Write(Isolated)
 			if took := time.Since(began); took != patience {
 				t.Errorf("flags %d: a line took %v", flags, took)
 			}
@@ -54,7 +54,7 @@ func TestLinesDoNotOverlapThoseOfTheProgram(t *testing.T) {
 		var writers sync.WaitGroup
 		for range 100 {
 			writers.Go(func() { shared.Print("a line of the program") })
-			writers.Go(func() { New(nil, shared, nil).Write(Deaf) })
+			writers.Go(func() { New(nil, shared, nil).Write(Isolated) })
 		}
 		writers.Wait()
 	})

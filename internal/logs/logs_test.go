@@ -51,7 +51,7 @@ func TestLogLinesAreOneCallInTheKnownForm(t *testing.T) {
 func TestLoggerKeepsPrefixAndFlags(t *testing.T) {
 	var w bytes.Buffer
 	l := New(nil, log.New(&w, "mine ", log.Lshortfile|log.Lmsgprefix), nil)
-	l.Write(Deaf)
+	l.Write(Isolated)
 	if got := w.String(); !strings.HasPrefix(got, "logs.go:") || !strings.Contains(got, ": mine [WARN] memberlist: No member") {
 		t.Errorf(`line = %q, want the file logs.go, then the logger's prefix "mine ", then the warning`, got)
 	}

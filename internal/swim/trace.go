@@ -69,7 +69,7 @@ const (
 	// This process did not run for D.
 	TracePaused
 	// This node receives nothing from any member.
-	TraceDeaf
+	TraceIsolated
 	// This node doubts its own judgement and keeps most accusations to itself.
 	TraceDoubtful
 	// Node failed a probe and was not accused, because this node is in doubt.

@@ -77,8 +77,8 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 		r.Log.Write(logs.NewKey, e.Node)
 	case swim.TracePaused:
 		r.Log.Write(logs.Paused, e.D)
-	case swim.TraceDeaf:
-		r.Log.Write(logs.Deaf)
+	case swim.TraceIsolated:
+		r.Log.Write(logs.Isolated)
 	case swim.TraceDoubtful:
 		r.Log.Write(logs.Doubtful)
 	case swim.TraceWithheld:
@@ -148,13 +148,13 @@ func (r *Reporter) reportLostPackets(member string, now time.Time, t Table) {
 		r.Log.Write(logs.OldSealingMember, member)
 	} else if r.recently(&r.refutedAt, now) && !r.Connections.ReachedWithin(r.settings.PushPullInterval()) {
 		r.Log.Write(logs.Unreachable, r.settings.Address())
-	} else if now.Sub(r.created) > timeToHear(r.settings.PushPullInterval()) {
+	} else if now.Sub(r.created) > timeToLearnOfSuspicion(r.settings.PushPullInterval()) {
 		r.Log.Write(logs.NoPackets, member)
 	}
 }
 
-// timeToHear returns how long a new node needs until a push/pull has told it of accusations.
-func timeToHear(pushPullInterval time.Duration) time.Duration {
+// timeToLearnOfSuspicion returns how long a new node needs until a push/pull has told it of accusations.
+func timeToLearnOfSuspicion(pushPullInterval time.Duration) time.Duration {
 	const halfIntervals = 3
 	return halfIntervals * pushPullInterval / 2
 }

@@ -36,7 +36,7 @@ type Condition struct {
 func (c *Core) Condition(now time.Time) Condition {
 	return Condition{
 		Refused: c.self == nil, Leaving: c.leaving, NameOwner: c.NameOwner(), ProbeInterval: c.p.ProbeInterval,
-		Deaf: c.health.Deaf(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.MostAnswersUseStreams(), Unlisted: c.health.Unlisted(),
+		Deaf: c.health.Isolated(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.MostAnswersUseStreams(), Unlisted: c.health.Unlisted(),
 		NoSeed: c.heal.NoSeed(), Listed: c.heal.Listed(), Witnessing: c.Witnessing(now), Zoning: c.Zoning(),
 		Loss: c.loss.Own(now), OnlySeed: c.IsOnlySeed(), HasLost: c.Alone() && len(c.LostNames()) > 0,
 		SeedsCutOff: c.heal.SeedsCutOff(now), OnOtherNetworks: c.heal.OnOtherNetworks(),

@@ -180,7 +180,7 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
 	silenceMisleads := a.paused || c.health.Starved() || c.crashChecks.wiresAreReset(now)
 	silenceIsEvidence := a.refusals > 0 || !silenceMisleads
-	if silent >= max(c.p.AlarmTime(), crashCheckTimeouts*a.timeout) || c.health.WaitsToHear(now) {
+	if silent >= max(c.p.AlarmTime(), crashCheckTimeouts*a.timeout) || c.health.WithinIsolationTimeout(now) {
 		if !silenceIsEvidence || !a.declareCrashed(c, now) {
 			c.endCrashCheck(a.member)
 		}
@@ -306,7 +306,7 @@ func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
 	if due, ok := a.verdictDue(&c.p); !ok || now.Before(due) {
 		return false
 	}
-	if c.health.WaitsToHear(now) || c.tooManyCrashes(now, a.member) {
+	if c.health.WithinIsolationTimeout(now) || c.tooManyCrashes(now, a.member) {
 		return false
 	}
 	if !a.broken && c.hasLivingNeighbour(now, a.member) {

@@ -43,7 +43,7 @@ func (c *Core) deadByMerge(now time.Time, m *member, incarnation uint32) {
 func (d *deathCheck) onTimer(c *Core, now time.Time) {
 	m, sp := d.member, detailsOf(d.member).suspicion
 	switch {
-	case sp.finalProbe != nil || c.health.Overloaded() || c.health.Deaf():
+	case sp.finalProbe != nil || c.health.Overloaded() || c.health.Isolated():
 		d.end(c)
 	case d.seq == 0:
 		d.send(c, now)

@@ -35,7 +35,7 @@ func (c *Core) listens(now time.Time, m *member) bool {
 		return false
 	case len(c.busy) > 0 && c.busy[m.Endpoint()]: // earlier gossip to m is still under way
 		return false
-	case c.health.BelievesAllGone(now) && !c.leaving:
+	case c.health.IsolationTimedOut(now) && !c.leaving:
 		return false // if this node can still send, it would accuse every healthy member
 	case m.State() != swim.Alive && c.pacer.ManyHaveCrashed():
 		return false

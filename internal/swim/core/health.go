@@ -13,7 +13,7 @@ import (
 // other members the lost time back.
 func (c *Core) noteReception(now time.Time) {
 	outOfTouch := c.checkContact(now)
-	if lost, wasDeaf := c.health.Received(now); wasDeaf {
+	if lost, wasIsolated := c.health.Received(now); wasIsolated {
 		c.endCrashChecks()
 		c.giveBack(now, lost)
 	}
@@ -22,20 +22,20 @@ func (c *Core) noteReception(now time.Time) {
 	}
 }
 
-// deafTo handles the failure of p. It returns true if this node must not accuse the
+// checkIsolation handles the failure of p. It returns true if this node must not accuse the
 // target, because it is deaf itself: helpers were asked, but since p began no node has
 // sent anything, not even a nack. (Lifeguard, section IV-A, only makes the next probe
 // longer.) A deaf node also refutes: see refutePreemptively.
-func (c *Core) deafTo(now time.Time, p *probe) bool {
+func (c *Core) checkIsolation(now time.Time, p *probe) bool {
 	if len(p.helpers) == 0 {
 		return false
 	}
-	deaf, begins := c.health.FindsDeaf(now, p.sent)
+	isolated, begins := c.health.DetectIsolation(now, p.sent)
 	if begins {
-		c.trace(swim.TraceEvent{Kind: swim.TraceDeaf})
+		c.trace(swim.TraceEvent{Kind: swim.TraceIsolated})
 		c.refutePreemptively(now)
 	}
-	return deaf && c.health.WaitsToHear(now)
+	return isolated && c.health.WithinIsolationTimeout(now)
 }
 
 // refutePreemptively refutes accusations that this node cannot hear. A deaf node does not learn that
@@ -49,7 +49,7 @@ func (c *Core) refutePreemptively(now time.Time) {
 		return
 	}
 	c.announce(now)
-	if c.health.BelievesAllGone(now) { // so it no longer gossips
+	if c.health.IsolationTimedOut(now) { // so it no longer gossips
 		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !detailsOf(m).unheard }) {
 			c.tellSelf(m)
 		}

@@ -34,5 +34,5 @@ func TestASuspicionIsPutOffWithinBounds(t *testing.T) {
 func makeDeaf(s *Core, now time.Time, d time.Duration) {
 	s.health.Received(now.Add(-d))
 	s.health.Answered(now.Add(-d))
-	s.health.FindsDeaf(now, now.Add(-d))
+	s.health.DetectIsolation(now, now.Add(-d))
 }

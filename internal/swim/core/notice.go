@@ -36,7 +36,7 @@ func (c *Core) countDeath(now time.Time, name string, crashed bool) {
 	c.endHold(name) // a dead member is not shown
 	// Users have seen no flap of a lossy member, and a hold would outlast its repair.
 	if c.loss.Hides(name).Percent == 0 {
-		c.damping.Died(now, name, crashed, c.health.Deaf())
+		c.damping.Died(now, name, crashed, c.health.Isolated())
 	}
 }
 

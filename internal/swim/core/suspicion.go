@@ -190,7 +190,7 @@ func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 		c.timers.Set(now, &sp.timer, swim.MaxTime(now, f.expires).Add(maxLeaveCheckTime))
 		return
 	}
-	if c.health.WaitsToHear(now) && c.claims.of(m) == nil {
+	if c.health.WithinIsolationTimeout(now) && c.claims.of(m) == nil {
 		c.timers.Set(now, &sp.timer, now.Add(max(c.p.ProbeInterval, c.p.ProbeTimeout)))
 		return
 	}
@@ -273,7 +273,7 @@ func (s *suspicion) inSecondQuarter(now time.Time) bool {
 func (c *Core) passOn(now time.Time) {
 	t := &c.table
 	many := t.Count(swim.Suspect)+t.Count(swim.Dead) >= max(gossip.ManySuspects, t.Len()/10)
-	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.LatelyDeaf()
+	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.RecentlyIsolated()
 	enabled := c.p.Has(swim.MechPassOn) && c.followsPattern() && c.p.GossipInterval > 0
 	if !many || unsure || !enabled {
 		return

@@ -108,9 +108,9 @@ func (d *Penalties[T]) HeldUntil(name string) time.Time {
 // will be because this node receives nothing. Then the network has failed between this
 // node and them, and it is more likely that this node was cut off than that all of them
 // flap. In a cluster of two it is always so.
-func (d *Penalties[T]) lostHalf(deaf bool) bool {
+func (d *Penalties[T]) lostHalf(isolated bool) bool {
 	dead := d.table.Count(swim.Dead)
-	return 2*dead >= d.table.Live()+dead || deaf
+	return 2*dead >= d.table.Live()+dead || isolated
 }
 
 // excuse takes back the penalty for the last death of every member that is dead now.
@@ -123,14 +123,14 @@ func (d *Penalties[T]) excuse() {
 }
 
 // Died raises the penalty of a member that has just died, and whose hold has ended. deaf says that this node receives nothing.
-func (d *Penalties[T]) Died(now time.Time, name string, crashed, deaf bool) {
+func (d *Penalties[T]) Died(now time.Time, name string, crashed, isolated bool) {
 	if !d.p.Has(swim.MechDamping) || d.p.FlapHold == 0 {
 		d.Forgive(name)
 		return
 	}
 	f := d.flaps[name]
 	before := d.burst.half
-	d.burst.half = d.lostHalf(deaf)
+	d.burst.half = d.lostHalf(isolated)
 	if d.burst.half {
 		if !before {
 			d.excuse()

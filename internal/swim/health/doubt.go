@@ -56,8 +56,8 @@ func (h *Health) Failures() int { return h.doubt.failed }
 // Doubts follows a failed probe, and reports whether this node is in doubt. begins says that it was not before.
 func (h *Health) Doubts(now time.Time) (doubts, begins bool) {
 	d := &h.doubt
-	if !h.p.Has(swim.MechDoubt) || h.Deaf() {
-		return false, false // a node that was deaf for deafFor has waited long enough
+	if !h.p.Has(swim.MechDoubt) || h.Isolated() {
+		return false, false // a node that was deaf for isolationTimeout has waited long enough
 	}
 	if !d.doubtful(now) {
 		d.since = time.Time{}

@@ -36,10 +36,10 @@
 //	                                            are skipped. Non-members are ignored.
 //
 //	Deaf           A probe fails, and nothing   The node accuses nobody, declares      Any message. Or 6 s for each member,
-//	(deaf.go)      has arrived meanwhile.       nobody dead, and refutes in advance.   but at most 10 minutes; 4 s among three.
+//	(isolation.go)      has arrived meanwhile.       nobody dead, and refutes in advance.   but at most 10 minutes; 4 s among three.
 //
 //	ProbesInVain   No probe is answered for     Two of three probes are skipped. The   An answered probe, or the same time
-//	(deaf.go)      two shortest timeouts.       others have one indirect ping.         as for Deaf.
+//	(isolation.go)      two shortest timeouts.       others have one indirect ping.         as for Deaf.
 //
 //	Doubtful       Seven failed probes or       The node accuses one member in 8 s.    A minute.
 //	(doubt.go)     three refutations in a row.
@@ -62,7 +62,7 @@ type Health struct {
 	p     *swim.Params
 	table *table.Summary
 	score int // 0 is healthy; below Params.AwarenessMax
-	hearing
+	reception
 	doubt doubt
 	pace  pace
 }

@@ -13,41 +13,43 @@ import (
 //
 //	last answer to a probe                                            the others are gone
 //	├────────────── accuses nobody, declares nobody dead ──────────────┤
-//	                           deafRounds rounds of probes
+//	                           isolationRounds rounds of probes
 //
 // Only an answer to a probe starts that time anew. A stray packet does not, or the last
 // member of a cluster might never notice that it is alone.
 
 const (
-	// deafRounds is how many rounds of probes a deaf node waits before it believes that the
+	// isolationRounds is how many rounds of probes a deaf node waits before it believes that the
 	// others are gone. A round has one ProbeInterval for each member.
-	deafRounds = 6
+	isolationRounds = 6
 
-	// deafMax is the longest such wait.
-	deafMax = 10 * time.Minute
+	// maxIsolationTimeout is the longest such wait.
+	maxIsolationTimeout = 10 * time.Minute
 )
 
-// hearing is what this node knows about its own reception.
-type hearing struct {
-	lastReceived time.Time // when the last message arrived, from any node
-	lastAnswer   time.Time // when a member last answered a ping of this node; pauses not counted
-	lastStream   time.Time // when it last did so over a stream
-	deafSince    time.Time // start of the first probe that found this node deaf, or zero
+// reception is what this node knows about its own reception.
+type reception struct {
+	lastReceived  time.Time // when the last message arrived, from any node
+	lastAnswer    time.Time // when a member last answered a ping of this node; pauses not counted
+	lastStream    time.Time // when it last did so over a stream
+	isolatedSince time.Time // start of the first probe that found this node deaf, or zero
 }
 
-// Deaf reports whether a probe has found this node deaf, and no message has arrived since.
-func (h *Health) Deaf() bool { return !h.deafSince.IsZero() }
+// Isolated reports whether a probe has found this node deaf, and no message has arrived since.
+func (h *Health) Isolated() bool { return !h.isolatedSince.IsZero() }
 
-// LatelyDeaf reports whether this node is deaf, or its score is as high as two probes of a deaf node make it.
-func (h *Health) LatelyDeaf() bool { return h.Deaf() || h.score >= max(1, 2*h.p.IndirectChecks) }
+// RecentlyIsolated reports whether this node is deaf, or its score is as high as two probes of a deaf node make it.
+func (h *Health) RecentlyIsolated() bool {
+	return h.Isolated() || h.score >= max(1, 2*h.p.IndirectChecks)
+}
 
 // LastMessageWasStreamAck reports whether the last message was an ack over a stream.
 func (h *Health) LastMessageWasStreamAck() bool {
 	return !h.lastStream.IsZero() && h.lastStream.Equal(h.lastReceived)
 }
 
-// DeafSince returns the start of the first probe that has found this node deaf, or zero.
-func (h *Health) DeafSince() time.Time { return h.deafSince }
+// IsolatedSince returns the start of the first probe that has found this node deaf, or zero.
+func (h *Health) IsolatedSince() time.Time { return h.isolatedSince }
 
 // Silence returns for how long no message has arrived, or zero before the first one.
 func (h *Health) Silence(now time.Time) time.Duration {
@@ -66,14 +68,14 @@ func (h *Health) FailingFor(now time.Time) time.Duration {
 }
 
 // Received notes that a message has arrived. If this node was deaf, lost says for how long.
-func (h *Health) Received(now time.Time) (lost time.Duration, wasDeaf bool) {
+func (h *Health) Received(now time.Time) (isolatedFor time.Duration, wasIsolated bool) {
 	h.lastReceived = now
-	wasDeaf = h.Deaf()
-	if wasDeaf {
-		lost = now.Sub(h.deafSince)
-		h.deafSince = time.Time{}
+	wasIsolated = h.Isolated()
+	if wasIsolated {
+		isolatedFor = now.Sub(h.isolatedSince)
+		h.isolatedSince = time.Time{}
 	}
-	return lost, wasDeaf
+	return isolatedFor, wasIsolated
 }
 
 // Answered notes that a member has answered a probe. Silence counts from here.
@@ -82,32 +84,34 @@ func (h *Health) Answered(now time.Time) { h.lastAnswer = now }
 // AnsweredOverStream notes that a member has answered a ping over a stream.
 func (h *Health) AnsweredOverStream(now time.Time) { h.lastStream, h.lastAnswer = now, now }
 
-// FindsDeaf follows the failure of a probe that began at sent, and has asked helpers. It reports whether this node is
+// DetectIsolation follows the failure of a probe that began at sent, and has asked helpers. It reports whether this node is
 // deaf: since then no node has sent anything, not even a nack. begins says that it was not deaf before.
-func (h *Health) FindsDeaf(now, sent time.Time) (deaf, begins bool) {
+func (h *Health) DetectIsolation(now, sent time.Time) (isolated, begins bool) {
 	if !h.p.Has(swim.MechDeafness) || h.lastReceived.After(sent) {
 		return false, false
 	}
 	if now.Sub(h.lastStream) <= h.shortestSuspicion() {
 		return false, false // packets do not get through, but the others answer over streams
 	}
-	begins = !h.Deaf()
+	begins = !h.Isolated()
 	if begins {
-		h.deafSince = sent
+		h.isolatedSince = sent
 	}
 	return true, begins
 }
 
 func (h *Health) shortestSuspicion() time.Duration { return h.p.ShortestSuspicion(h.table.Len()) }
 
-// WaitsToHear reports whether this node is deaf and still waits. Meanwhile it must not accuse others or
+// WithinIsolationTimeout reports whether this node is deaf and still waits. Meanwhile it must not accuse others or
 // declare them dead.
-func (h *Health) WaitsToHear(now time.Time) bool {
-	return h.Deaf() && now.Sub(h.lastAnswer) <= h.deafFor()
+func (h *Health) WithinIsolationTimeout(now time.Time) bool {
+	return h.Isolated() && now.Sub(h.lastAnswer) <= h.isolationTimeout()
 }
 
-// BelievesAllGone reports whether this node has received nothing for so long that it believes all others gone.
-func (h *Health) BelievesAllGone(now time.Time) bool { return h.Deaf() && !h.WaitsToHear(now) }
+// IsolationTimedOut reports whether this node has received nothing for so long that it believes all others gone.
+func (h *Health) IsolationTimedOut(now time.Time) bool {
+	return h.Isolated() && !h.WithinIsolationTimeout(now)
+}
 
 // ProbesInVain reports whether no probe has been answered for so long that more pings would not help, and
 // this node does not believe yet that the others are gone. Other messages may still arrive, so the node need not be deaf.
@@ -116,26 +120,26 @@ func (h *Health) ProbesInVain(now time.Time) bool {
 		return false
 	}
 	silent := now.Sub(h.lastAnswer)
-	return PreemptiveRefuteTimeouts*h.shortestSuspicion() < silent && silent <= h.deafFor()
+	return PreemptiveRefuteTimeouts*h.shortestSuspicion() < silent && silent <= h.isolationTimeout()
 }
 
-// deafFor returns how long a deaf node waits, from the last answer on, before it believes
+// isolationTimeout returns how long a deaf node waits, from the last answer on, before it believes
 // that the others are gone. In a cluster that is too small for confirmations, that is as
 // long as a suspicion.
-func (h *Health) deafFor() time.Duration {
+func (h *Health) isolationTimeout() time.Duration {
 	shortest := h.shortestSuspicion()
 	if !h.p.CanConfirm(h.table.Live()) {
 		return shortest
 	}
-	return min(max(shortest, deafRounds*time.Duration(h.table.Live())*h.p.ProbeInterval), deafMax)
+	return min(max(shortest, isolationRounds*time.Duration(h.table.Live())*h.p.ProbeInterval), maxIsolationTimeout)
 }
 
 // ProbeTime returns how long a probe may take. A deaf node has the worst health, but its probes must
 // not outlast the time after which it believes that the others are gone.
 func (h *Health) ProbeTime(now time.Time) time.Duration {
 	d := h.Scale(h.p.ProbeInterval)
-	if h.Deaf() {
-		return min(d, max(0, h.deafFor()-now.Sub(h.lastAnswer))+h.p.ProbeInterval)
+	if h.Isolated() {
+		return min(d, max(0, h.isolationTimeout()-now.Sub(h.lastAnswer))+h.p.ProbeInterval)
 	}
 	return d
 }
@@ -144,11 +148,11 @@ func (h *Health) ProbeTime(now time.Time) time.Duration {
 // it last gossiped about itself. All members pass each refutation on, so there are only two
 // in the time of the shortest suspicion, and one at the end.
 func (h *Health) PreemptiveRefuteDue(now, announced time.Time) bool {
-	if !h.Deaf() || !h.p.Has(swim.MechCallOut) || now.Sub(announced) < h.p.ProbeInterval {
+	if !h.Isolated() || !h.p.Has(swim.MechCallOut) || now.Sub(announced) < h.p.ProbeInterval {
 		return false
 	}
 	shortest := h.shortestSuspicion()
-	left := PreemptiveRefuteTimeouts*shortest - now.Sub(h.deafSince)
+	left := PreemptiveRefuteTimeouts*shortest - now.Sub(h.isolatedSince)
 	if now.Sub(h.lastAnswer) > (PreemptiveRefuteTimeouts+1)*shortest {
 		return false // a stray packet has made the deafness begin anew
 	}
