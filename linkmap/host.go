@@ -37,7 +37,7 @@ func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 		}
 		f.ID = slowHostID(host)
 		if m.alerts[f.ID] == nil {
-			m.usual.doubtLinksOf(host.Group)
+			m.usual.recheckLinksOf(host.Group)
 		}
 		m.describeSlowHost(&f, during)
 		found = append(found, f)

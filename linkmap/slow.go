@@ -43,9 +43,9 @@ func (m *Map) links(from, until tick) map[link]Cell {
 // slowLink is a link whose median is above its range, or was so lately.
 type slowLink struct {
 	Cell
-	since, last time.Time
-	episode     int  // links that became slow together have one number; 0 while it is too early to tell
-	doubted     bool // a slow host or a new range may explain it, so this judgement must find it slow again
+	since, last  time.Time
+	episode      int  // links that became slow together have one number; 0 while it is too early to tell
+	needsRecheck bool // a slow host or a new range may explain it, so this judgement must find it slow again
 }
 
 // reported reports whether the link is part of a finding.
@@ -113,7 +113,7 @@ func (m *Map) noteSlowLinks(now time.Time) {
 		s := cmp.Or(m.usual.slow[l], &slowLink{since: now})
 		s.Cell = c
 		s.last = now
-		s.doubted = false
+		s.needsRecheck = false
 		m.usual.slow[l] = s
 	}
 }
@@ -124,7 +124,7 @@ func (m *Map) dropNormalLinks(now time.Time) {
 	// With shorter intervals the same number of probes takes less time.
 	scale := min(1, m.o.Interval.Seconds())
 	maps.DeleteFunc(m.usual.slow, func(l link, s *slowLink) bool {
-		if s.doubted {
+		if s.needsRecheck {
 			return true
 		}
 		if !s.reported() {
@@ -182,12 +182,12 @@ func (m *Map) episodeFinding(now time.Time, episode int, links []link) Finding {
 	return f
 }
 
-// doubtLinksOf is called when a host of that group is first named as slow. Its probes may be all
+// recheckLinksOf is called when a host of that group is first named as slow. Its probes may be all
 // that made the group's links slow, and such a link must not stay a finding for normalAfter.
-func (u *usualRanges) doubtLinksOf(group string) {
+func (u *usualRanges) recheckLinksOf(group string) {
 	for l, s := range u.slow {
 		if l[0] == group || l[1] == group {
-			s.doubted = true
+			s.needsRecheck = true
 		}
 	}
 }

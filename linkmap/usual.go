@@ -78,7 +78,7 @@ func (m *Map) learnUsual(now time.Time) {
 		switch {
 		case slow == nil:
 		case u.mayBeUsual(slow):
-			slow.doubted = true // it must be found slow again, with its new range
+			slow.needsRecheck = true // it must be found slow again, with its new range
 		case u.keepsRange(now, slow):
 			ranges[l] = u.ranges[l]
 			continue

@@ -67,35 +67,35 @@ func (r *Reader) useIfFresh(body []byte) {
 	g.sessions.Max = sessionsPerMember*r.inbox.NumMembers() + spareSessions
 	switch verdict := g.sessions.Judge(now, &r.Header); {
 	case verdict == seal.Replay:
-		r.useDoubtful(body) // a holder of the key may have forged the session, to make the sender look dead
+		r.handleUnproven(body) // a holder of the key may have forged the session, to make the sender look dead
 		r.drop(reason.Replay, errReplay)
 	case envelope.HasType(body, wire.TypeChallenge):
 		r.answerChallenge(body[1:])
 	case envelope.HasType(body, wire.TypeProof):
 		r.takeProof(now, body[1:])
 	case verdict == seal.Unproven:
-		r.hold(body, r.useDoubtful(body))
+		r.hold(body, r.handleUnproven(body))
 	default:
 		r.use(body)
 	}
 	r.trimHeld()
 }
 
-// useDoubtful handles the harmless messages of a packet that may be a recording: see
-// core.Core.HandleDoubtful. It returns where the sender can be reached.
-func (r *Reader) useDoubtful(body []byte) (sender swim.Endpoint) {
+// handleUnproven handles the harmless messages of a packet that may be a recording: see
+// core.Core.HandleUnproven. It returns where the sender can be reached.
+func (r *Reader) handleUnproven(body []byte) (sender swim.Endpoint) {
 	sender = *r.sender()
-	r.doubtful = true
+	r.unproven = true
 	r.use(body)
-	for _, in := range r.doubted {
-		r.driver.Step(func(s *core.Core, now time.Time) { sender = s.HandleDoubtful(now, in) })
+	for _, in := range r.unprovenProbes {
+		r.driver.Step(func(s *core.Core, now time.Time) { sender = s.HandleUnproven(now, in) })
 	}
-	r.doubtful, r.doubted = false, nil
+	r.unproven, r.unprovenProbes = false, nil
 	return sender
 }
 
-// dispatchDoubtful is dispatch for one message of a packet that may be a recording.
-func (r *Reader) dispatchDoubtful(kind wire.Type, body []byte) {
+// dispatchUnproven is dispatch for one message of a packet that may be a recording.
+func (r *Reader) dispatchUnproven(kind wire.Type, body []byte) {
 	if r.isTimeless(kind, body) {
 		r.addToBatch(kind, body) // cannot fail: isTimeless has decoded it
 	}
@@ -112,7 +112,7 @@ func (r *Reader) dispatchDoubtful(kind wire.Type, body []byte) {
 		r.malformed(err)
 		return
 	}
-	r.doubted = append(r.doubted, in)
+	r.unprovenProbes = append(r.unprovenProbes, in)
 }
 
 // noteLeave adds a dead message to the pings before it, if it is the leave message of their sender.
@@ -121,7 +121,7 @@ func (r *Reader) noteLeave(body []byte) {
 	if _, err := d.Decode(body); err != nil || !bytes.Equal(d.Node, d.From) {
 		return
 	}
-	for _, in := range r.doubted {
+	for _, in := range r.unprovenProbes {
 		if bytes.Equal(in.Ping.SourceNode, d.Node) {
 			in.Dead = d
 		}

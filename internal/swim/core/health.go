@@ -59,11 +59,11 @@ func (c *Core) refutePreemptively(now time.Time) {
 // withhold decides whether this node accuses m, which has failed a probe. It returns true
 // if this node is in doubt and must not accuse m.
 func (c *Core) withhold(now time.Time, m *member) bool {
-	doubts, begins := c.health.Doubts(now)
+	doubtful, begins := c.health.UpdateDoubtful(now)
 	if begins {
 		c.trace(swim.TraceEvent{Kind: swim.TraceDoubtful})
 	}
-	if !doubts {
+	if !doubtful {
 		return false
 	}
 	// If m is accused already, this must not use up the next accusation.
@@ -81,7 +81,7 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 func (c *Core) suspicionEnded(now time.Time, m *member, died bool) {
 	sp := detailsOf(m).suspicion
 	if sp != nil && !died && len(sp.witnesses) == 0 { // with witnesses it is a restart
-		c.doubtRoundTrip(now, m, sp)
+		c.recheckRoundTrip(now, m, sp)
 		c.health.Refuted(now)
 	}
 	switch {

@@ -26,7 +26,7 @@ type details struct {
 	shared     bool            // other members have these details too: see setUnheard
 	wireBroke  bool            // a wire had broken when this node declared the member dead: see brokenWireCounts
 	pinged     bool            // the member is unheard and has got a ping: see checkReachability
-	mayBeSlow  bool            // its last ack took over ProbeTimeout, or it has refuted since: see doubtRoundTrip
+	mayBeSlow  bool            // its last ack took over ProbeTimeout, or it has refuted since: see recheckRoundTrip
 }
 
 // newLocal returns a member's Local with these details, in one allocation.

@@ -26,12 +26,12 @@ import (
 type recordQuery struct {
 	acksOnly
 	ping
-	member   *member
-	pings    int         // how many are still to be sent, unless an ack comes
-	missed   int         // how many have got no ack
-	hearsay  *wire.Alive // the last record which says that the member has no key, or nil
-	answered bool        // see TakeAnswer
-	doubted  bool        // the last answer lacked the member's key
+	member     *member
+	pings      int         // how many are still to be sent, unless an ack comes
+	missed     int         // how many have got no ack
+	hearsay    *wire.Alive // the last record which says that the member has no key, or nil
+	answered   bool        // see TakeAnswer
+	keyMissing bool        // the last answer lacked the member's key
 }
 
 // recordQueryPings is how many pings one doubtful record causes at most. As many follow an ack
@@ -109,21 +109,21 @@ func (q *recordQuery) onAck(c *Core, now time.Time, in *swim.Message) {
 	a := &in.Alive
 	hearsay := q.hearsay
 	c.awaited.forget(q.seq, q)
-	doubted := q.doubted
+	keyMissing := q.keyMissing
 	have := c.credentialOf(foreignVersions(m))
 	q.pings = 0
 	q.hearsay = nil
-	q.doubted = false
+	q.keyMissing = false
 	if c.table.Named(m.Name()) != m || in.Ack.Left {
 		return
 	}
 	hasRecord := len(in.Ack.Alive) > 0
 	showsKnownKey := hasRecord && have.sameKey(c.credentialOf(a.Vsn))
 	switch {
-	case !doubted && have.key != nil && !showsKnownKey:
+	case !keyMissing && have.key != nil && !showsKnownKey:
 		q.pings = recordQueryPings
 		q.hearsay = hearsay
-		q.doubted = true
+		q.keyMissing = true
 		q.onTimer(c, now)
 	case hasRecord:
 		if string(a.Node) == m.Name() && swim.AddrPort(a.Addr, a.Port) == m.Addr() && c.plausible(now, m, a) {

@@ -44,10 +44,10 @@ func (c *Core) SealingFor(to swim.Endpoint) swim.Sealing {
 // recording, and the record is much longer than the ping.
 const tellSealingPause = 100 * time.Millisecond
 
-// HandleDoubtful handles a ping or an ack that may be a recording, and returns where its sender can be
+// HandleUnproven handles a ping or an ack that may be a recording, and returns where its sender can be
 // reached. A ping gets an ack, and changes nothing. An ack in version 2 counts if this node waits for
 // its number, which is random. m.Dead is set if the sender's leave message follows the ping.
-func (c *Core) HandleDoubtful(now time.Time, m *swim.Message) (sender swim.Endpoint) {
+func (c *Core) HandleUnproven(now time.Time, m *swim.Message) (sender swim.Endpoint) {
 	ackWithoutRecord := m.Type == wire.TypeAck && m.Ack.Alive == nil
 	if ackWithoutRecord && m.Sealing == swim.SealNew && c.awaited[m.Ack.SeqNo] != nil {
 		c.Handle(now, m)

@@ -56,7 +56,7 @@ func TestAnswerToAPingThatMayBeAReplay(t *testing.T) {
 		m.Ping = wire.Ping{SourceNode: m1, SourceAddr: []byte{10, 0, 0, 1}, SourcePort: 1}
 		tt.change(v, m)
 		v.effects()
-		v.HandleDoubtful(v.now, m)
+		v.HandleUnproven(v.now, m)
 		if n := len(v.effects().Msgs); n != tt.messages {
 			t.Errorf("%s: %d messages, want %d", name, n, tt.messages)
 		}
@@ -69,7 +69,7 @@ func TestMessageThatMayBeAReplayBringsNoRecord(t *testing.T) {
 	for kind, record := range map[wire.Type][]byte{wire.TypeAck: forged.Append(nil)[1:], wire.TypeAlive: nil} {
 		v := afterRecords(true, keyedRecord{key: 1})
 		q := v.queryRecord(v.now, v.table.Named("m1"))
-		v.HandleDoubtful(v.now, &swim.Message{Type: kind, Sealing: swim.SealNew, Ack: wire.Ack{SeqNo: q.seq, Alive: record}, Alive: *forged})
+		v.HandleUnproven(v.now, &swim.Message{Type: kind, Sealing: swim.SealNew, Ack: wire.Ack{SeqNo: q.seq, Alive: record}, Alive: *forged})
 		if len(v.Member("m1").Meta) > 0 {
 			t.Errorf("%v: the record counts", kind)
 		}
@@ -128,7 +128,7 @@ func TestChallengeAndProofReachTheirRecipient(t *testing.T) {
 func TestReplayedAckDoesNotShowThatTheNodeHearsOthers(t *testing.T) {
 	v := newViewer(0, 2)
 	before := v.health
-	v.HandleDoubtful(v.now.Add(time.Minute), &swim.Message{Type: wire.TypeAck, Sealing: swim.SealNew, Ack: wire.Ack{SeqNo: 1}})
+	v.HandleUnproven(v.now.Add(time.Minute), &swim.Message{Type: wire.TypeAck, Sealing: swim.SealNew, Ack: wire.Ack{SeqNo: 1}})
 	if !reflect.DeepEqual(v.health, before) {
 		t.Errorf("the health was %+v, and is %+v", before, v.health)
 	}

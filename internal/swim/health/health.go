@@ -36,16 +36,16 @@
 //	                                            are skipped. Non-members are ignored.
 //
 //	Deaf           A probe fails, and nothing   The node accuses nobody, declares      Any message. Or 6 s for each member,
-//	(isolation.go)      has arrived meanwhile.       nobody dead, and refutes in advance.   but at most 10 minutes; 4 s among three.
+//	(deaf.go)      has arrived meanwhile.       nobody dead, and refutes in advance.   but at most 10 minutes; 4 s among three.
 //
 //	ProbesInVain   No probe is answered for     Two of three probes are skipped. The   An answered probe, or the same time
-//	(isolation.go)      two shortest timeouts.       others have one indirect ping.         as for Deaf.
+//	(deaf.go)      two shortest timeouts.       others have one indirect ping.         as for Deaf.
 //
 //	Doubtful       Seven failed probes or       The node accuses one member in 8 s.    A minute.
-//	(doubt.go)     three refutations in a row.
+//	(doubtful.go)     three refutations in a row.
 //
 //	Unsettled      Any suspect refutes.         No extra probes, more pings in each    30 s without a refutation.
-//	(doubt.go)                                  probe, and slower gossip.
+//	(doubtful.go)                                  probe, and slower gossip.
 package health
 
 import (
@@ -63,8 +63,8 @@ type Health struct {
 	table *table.Summary
 	score int // 0 is healthy; below Params.AwarenessMax
 	reception
-	doubt doubt
-	pace  pace
+	outcomes outcomes
+	pace     pace
 }
 
 // New returns the health of a node that has observed nothing yet.

@@ -61,7 +61,7 @@ func (h *Health) Silence(now time.Time) time.Duration {
 
 // FailingFor returns for how long no probe has been answered, or zero if none has failed since.
 func (h *Health) FailingFor(now time.Time) time.Duration {
-	if h.doubt.failed == 0 {
+	if h.outcomes.failed == 0 {
 		return 0
 	}
 	return now.Sub(h.lastAnswer)
@@ -116,7 +116,7 @@ func (h *Health) IsolationTimedOut(now time.Time) bool {
 // ProbesInVain reports whether no probe has been answered for so long that more pings would not help, and
 // this node does not believe yet that the others are gone. Other messages may still arrive, so the node need not be deaf.
 func (h *Health) ProbesInVain(now time.Time) bool {
-	if h.doubt.failed == 0 || !h.p.Has(swim.MechDeafness) {
+	if h.outcomes.failed == 0 || !h.p.Has(swim.MechDeafness) {
 		return false
 	}
 	silent := now.Sub(h.lastAnswer)

@@ -84,13 +84,13 @@ func (c *coordinator) missesRollCall(p *process) bool { return p.spoke < c.callA
 // more are expected. It reports whether there are changes for a view, proposed or still waiting.
 // Rapid calls such a batch of changes a cut.
 func (c *coordinator) cut() bool {
-	change, size, doubt := c.pendingChange()
+	change, size, hasLate := c.pendingChange()
 	if size == 0 || !c.mayPropose(change) {
 		c.burst.end()
 		return false
 	}
 	c.burst.update(c.now, size, len(change.Failed))
-	due := c.planProposal(doubt)
+	due := c.planProposal(hasLate)
 	if due {
 		c.raft.Propose(wire.EncodeEntry(&state.Entry{Change: change}))
 		c.burst.end()
@@ -120,26 +120,26 @@ func removesMembers(change *state.Change) bool { return len(change.Failed)+len(c
 // planProposal reports whether the burst has waited long enough. If not, it makes the coordinator
 // run again when the wait ends. The burst waits first for a pause in the changes and for some
 // distance from the last view, and then for the members in doubt.
-func (c *coordinator) planProposal(doubt bool) (due bool) {
+func (c *coordinator) planProposal(hasLate bool) (due bool) {
 	lease := c.lease()
 	batchEnd := min(c.grewAt+batchPause(lease), c.beganAt+maxBatchTime(lease))
 	calm := c.runBy(max(batchEnd, c.viewAt+minViewInterval(lease)))
-	if calm && doubt {
-		return c.runBy(c.beganAt + maxDoubtTime(lease))
+	if calm && hasLate {
+		return c.runBy(c.beganAt + maxLateWait(lease))
 	}
 	return calm
 }
 
 // pendingChange returns how the view should change, how many changes that is, and whether the view
 // should wait for a member in doubt.
-func (c *coordinator) pendingChange() (change *state.Change, size int, doubt bool) {
+func (c *coordinator) pendingChange() (change *state.Change, size int, hasLate bool) {
 	change = new(state.Change)
 	staying, asking := c.addDepartures(change)
 
-	doubt = slices.ContainsFunc(staying, c.mayFailSoon)
-	if !doubt && !removesMembers(change) {
+	hasLate = slices.ContainsFunc(staying, c.mayFailSoon)
+	if !hasLate && !removesMembers(change) {
 		// A row of joins must not keep a member on a slow link from its lease.
-		doubt = slices.ContainsFunc(staying, c.awaitsLease)
+		hasLate = slices.ContainsFunc(staying, c.awaitsLease)
 	}
 
 	maySwitch := c.maySwitch(append(staying, asking...))
@@ -156,7 +156,7 @@ func (c *coordinator) pendingChange() (change *state.Change, size int, doubt boo
 	if raisesToken {
 		size++
 	}
-	return change, size, doubt
+	return change, size, hasLate
 }
 
 // addDepartures adds to a change the members that have left or failed. It returns the other
@@ -193,7 +193,7 @@ func (c *coordinator) mayJoin(p *process) bool {
 
 // mayFailSoon reports whether a member is late with its renewal, or with its answer to a roll call.
 func (c *coordinator) mayFailSoon(p *process) bool {
-	return c.now-p.heard > doubtSilence(c.lease()) || c.missesRollCall(p)
+	return c.now-p.heard > lateSilence(c.lease()) || c.missesRollCall(p)
 }
 
 // awaitsLease reports whether a member has got no lease in the newest view yet.

@@ -160,8 +160,8 @@ func applicantSilence(lease time.Duration) time.Duration { return lease / 6 }
 // candidateSilence keeps a member from getting a seat, or the coordinator's office.
 func candidateSilence(lease time.Duration) time.Duration { return lease / 3 }
 
-// doubtSilence puts a member in doubt, so that the next view waits for it.
-func doubtSilence(lease time.Duration) time.Duration { return lease / 2 }
+// lateSilence puts a member in doubt, so that the next view waits for it.
+func lateSilence(lease time.Duration) time.Duration { return lease / 2 }
 
 // outsiderSilence ends the pushes of changes to a process outside the view.
 func outsiderSilence(lease time.Duration) time.Duration { return lease / 2 }
@@ -177,8 +177,8 @@ func batchPause(lease time.Duration) time.Duration { return lease / 60 }
 // maxBatchTime bounds the sum of those waits.
 func maxBatchTime(lease time.Duration) time.Duration { return lease / 3 }
 
-// maxDoubtTime is how long a view waits for members in doubt.
-func maxDoubtTime(lease time.Duration) time.Duration { return lease }
+// maxLateWait is how long a view waits for members in doubt.
+func maxLateWait(lease time.Duration) time.Duration { return lease }
 
 // minViewInterval is the least time from one view to the proposal of the next.
 func minViewInterval(lease time.Duration) time.Duration { return lease / 12 }

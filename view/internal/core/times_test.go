@@ -46,7 +46,7 @@ func TestTimesKeepAHealthyGroupStable(t *testing.T) {
 		firstRetry := renewInterval(lease) + retryInterval(lease)
 		return []relation{
 			{"a healthy member can get a seat", healthySilence, candidateSilence(lease)},
-			{"one lost renewal causes no doubt", firstRetry, doubtSilence(lease)},
+			{"one lost renewal causes no doubt", firstRetry, lateSilence(lease)},
 			{"one lost renewal causes no quick retries", firstRetry, short(lease) - lowLease(lease)},
 			{"quick retries begin before jobs are cancelled", stopTime(lease) + retryInterval(lease), lowLease(lease)},
 			{"an applicant asks again in time", retryInterval(lease) + readInterval(lease), applicantSilence(lease)},
