@@ -36,14 +36,14 @@ func (d *Driver) Run(p Program, timer wait.Timer) {
 	defer d.Suspend()
 	defer d.out.Problems() // resets the gauges, which outlive the node
 	reported := time.Now()
-	examined := time.Now()
+	diagnosed := time.Now()
 	sel := selection{survey: d.survey}
 	busy := map[swim.Endpoint]bool{}
 	for d.wakeup.timer.Wait() {
 		queued := d.expire(p, &sel, busy)
 		now := time.Now()
-		if now.Sub(examined) >= problemInterval {
-			examined = now
+		if now.Sub(diagnosed) >= problemInterval {
+			diagnosed = now
 			d.out.Problems()
 		}
 		if now.Sub(reported) >= d.settings.CheckInterval() {
