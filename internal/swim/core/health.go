@@ -15,7 +15,7 @@ func (c *Core) noteReception(now time.Time) {
 	outOfTouch := c.checkContact(now)
 	if lost, wasIsolated := c.health.Received(now); wasIsolated {
 		c.endCrashChecks()
-		c.giveBack(now, lost)
+		c.extendDeadlines(now, lost)
 	}
 	if outOfTouch {
 		c.checkContact(now) // this message may have ended that
@@ -115,7 +115,7 @@ func (c *Core) checkPause(now time.Time) {
 	c.adjustHealth(1)
 	c.health.Paused(late)
 	c.restartCrashChecks(now)
-	c.giveBack(now, late)
+	c.extendDeadlines(now, late)
 	// The next round waits for the probe that has begun anew. Otherwise each round would add one to
 	// the probes that a starved process begins again and again.
 	if p := c.roundsProbe; p != nil && detailsOf(p.member).probe != nil {
@@ -154,10 +154,10 @@ func (c *Core) catchUp(now time.Time) {
 	}
 }
 
-// giveBack makes up for the time lost, in which this node did not run or received nothing. That time must not
+// extendDeadlines makes up for the time lost, in which this node did not run or received nothing. That time must not
 // count against other members. So probes in flight begin anew, and suspicions are put off, because refutations
 // may still arrive.
-func (c *Core) giveBack(now time.Time, lost time.Duration) {
+func (c *Core) extendDeadlines(now time.Time, lost time.Duration) {
 	c.loss.Distrust()
 	for _, m := range c.table.All() {
 		r := detailsOf(m)

@@ -47,7 +47,7 @@ type leaveCheck struct {
 	member  *member
 	expires time.Time
 	listed  bool // it comes from another node's table
-	putOff  int  // how often giveBack has moved expires; a process that keeps pausing must still believe the message
+	putOff  int  // how often extendDeadlines has moved expires; a process that keeps pausing must still believe the message
 	exit    exitCheck
 
 	gossipWaits bool // see passLeaveOn

@@ -125,7 +125,7 @@ func TestWhatKeepsAReportedMemberFromBeingHidden(t *testing.T) {
 	for name, input := range map[string]func(*viewer){
 		"it answers":            func(v *viewer) { v.runChecks(time.Second, true, v.failStream) },
 		"its process has ended": func(v *viewer) { v.runChecks(time.Second, false, func(id swim.DialID) { v.Refused(v.now, id) }) },
-		"this node has paused":  func(v *viewer) { v.giveBack(v.now, time.Second) },
+		"this node has paused":  func(v *viewer) { v.extendDeadlines(v.now, time.Second) },
 		"it has left": func(v *viewer) {
 			v.lose("m1", swim.Dead)
 			v.leaveMessageOf("m1", "m1")
