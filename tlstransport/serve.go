@@ -72,29 +72,29 @@ func (t *Transport) Serve(conn net.Conn) { <-t.start(conn).open.Done() }
 // start serves a connection on a goroutine of its own.
 func (t *Transport) start(nc net.Conn) *conn {
 	c := t.newConn(nc, 2*keepAlive)
-	guest := t.hub.Arrive(nc.RemoteAddr())
-	if !t.hub.Go(func() { t.serve(c, guest) }) {
-		guest.Leave()
+	inbound := t.hub.Arrive(nc.RemoteAddr())
+	if !t.hub.Go(func() { t.serve(c, inbound) }) {
+		inbound.Leave()
 	}
 	return c
 }
 
-func (t *Transport) serve(c *conn, guest *hub.Guest) {
-	defer guest.Leave()
-	stop := context.AfterFunc(guest.Context, c.cancel)
+func (t *Transport) serve(c *conn, inbound *hub.Guest) {
+	defer inbound.Leave()
+	stop := context.AfterFunc(inbound.Context, c.cancel)
 	c.SetDeadline(time.Time{}) // an HTTP server may have set one
-	switch kind, ok := t.handshake(c, guest); {
+	switch kind, ok := t.handshake(c, inbound); {
 	case ok && kind == hub.KindPackets:
-		guest.Receive(c)
+		inbound.Receive(c)
 	case ok && stop():
-		t.hub.Offer(guest.Context, c)
+		t.hub.Offer(inbound.Context, c)
 		return
 	}
 	c.Close()
 }
 
 // handshake finds out what a connection brings, and reports whether that may be used.
-func (t *Transport) handshake(c *conn, guest *hub.Guest) (kind hub.Kind, ok bool) {
+func (t *Transport) handshake(c *conn, inbound *hub.Guest) (kind hub.Kind, ok bool) {
 	var err error
 	secure, _ := c.Conn.(*tls.Conn)
 	if secure == nil {
@@ -102,14 +102,14 @@ func (t *Transport) handshake(c *conn, guest *hub.Guest) (kind hub.Kind, ok bool
 		_, err = io.ReadFull(c.raw, first)
 		c.Conn = &peeked{c.raw, first}
 		switch {
-		case err != nil && guest.Context.Err() == nil:
+		case err != nil && inbound.Context.Err() == nil:
 			return 0, false // opened and closed again, as health checks do
 		case err != nil:
 		case first[0] == firstOfTLS && t.server == nil:
 			err = errTLS
 		case first[0] == firstOfTLS:
 			secure = tls.Server(c.Conn, t.server)
-			err = guest.Pace()
+			err = inbound.Pace()
 		case first[0] != hub.Magic[0] && t.conf.Old != nil:
 			return hub.KindStream, true
 		case t.server != nil:
@@ -123,8 +123,8 @@ func (t *Transport) handshake(c *conn, guest *hub.Guest) (kind hub.Kind, ok bool
 		peer = secure.ConnectionState()
 	}
 	if err != nil {
-		guest.Fail(err)
+		inbound.Fail(err)
 		return 0, false
 	}
-	return guest.Greet(c, peer)
+	return inbound.Greet(c, peer)
 }

@@ -30,7 +30,7 @@ type Guest struct {
 	host   netip.Addr
 	cancel context.CancelCauseFunc
 	timer  *time.Timer
-	room   *room          // guests.mu guards it
+	set    *connSet       // guests.mu guards it
 	source netip.AddrPort // of its packets: the host of remote, and the port in the hello
 }
 
@@ -39,13 +39,13 @@ func (h *Hub) Arrive(remote net.Addr) *Guest {
 	g := &Guest{hub: h, remote: remote, host: streamlimit.HostOf(AddrPort(remote).Addr())}
 	g.Context, g.cancel = context.WithCancelCause(h.Running)
 	g.timer = time.AfterFunc(HandshakeTimeout, func() { g.cancel(os.ErrDeadlineExceeded) })
-	h.guests.move(g, &h.guests.waiting)
+	h.inbound.move(g, &h.inbound.waiting)
 	return g
 }
 
 // Known reports whether a connection for packets from the same host has been admitted.
 func (g *Guest) Known() bool {
-	all := &g.hub.guests
+	all := &g.hub.inbound
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	return all.admitted.byHost[g.host] > 0
@@ -53,7 +53,7 @@ func (g *Guest) Known() bool {
 
 // Pace counts a TLS handshake. It returns ErrCrowded if the host has begun too many without success.
 func (g *Guest) Pace() error {
-	if !g.Known() && !g.hub.guests.allows(g.host) {
+	if !g.Known() && !g.hub.inbound.allows(g.host) {
 		return ErrCrowded
 	}
 	return nil
@@ -63,7 +63,7 @@ func (g *Guest) Pace() error {
 func (g *Guest) Leave() {
 	g.cancel(nil)
 	g.timer.Stop()
-	g.hub.guests.move(g, nil)
+	g.hub.inbound.move(g, nil)
 }
 
 // Fail counts and logs that err has ended the handshake.
@@ -88,11 +88,11 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 		return 0, false
 	}
 	g.source = netip.AddrPortFrom(AddrPort(g.remote).Addr(), hello.Port)
-	h.guests.forgive(g.host)
+	h.inbound.forgive(g.host)
 	h.links.heardFrom(g.source.String(), hello.Process)
 	valid = min(valid, maxAge-rand.N(maxAge/4)) // so that not all connections end at the same time
 	if hello.Kind == KindPackets {
-		h.guests.move(g, &h.guests.admitted)
+		h.inbound.move(g, &h.inbound.admitted)
 		g.timer.Reset(valid + Grace)
 	}
 	return hello.Kind, writeHeader(conn, answer{accepted, h.process, seconds(valid)}, "") == nil

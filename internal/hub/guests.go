@@ -15,9 +15,9 @@ const (
 	maxWaiting  = 512
 	maxAdmitted = 4096
 
-	// fewGuests is how many connections a member may need at once. A full room does not single out
+	// connsPerMember is how many connections a member may need at once. A full room does not single out
 	// a host with no more than that.
-	fewGuests = 8
+	connsPerMember = 8
 
 	// A host from which no packets come may begin a handshake every handshakePause, and
 	// handshakeBurst at once. So a non-member's host takes about 2 % of a processor, and ten times as much with P-521.
@@ -28,23 +28,23 @@ const (
 	maxPaced = 4096
 )
 
-// guests bounds the connections that others have dialed.
-type guests struct {
+// inboundConns bounds the connections that others have dialed.
+type inboundConns struct {
 	mu                sync.Mutex
-	waiting, admitted room
+	waiting, admitted connSet
 	paces             map[netip.Addr]rate.Limiter
 }
 
-func newGuests() guests {
-	return guests{
-		waiting:  room{size: maxWaiting, byHost: map[netip.Addr]int{}},
-		admitted: room{size: maxAdmitted, byHost: map[netip.Addr]int{}},
+func newInboundConns() inboundConns {
+	return inboundConns{
+		waiting:  connSet{size: maxWaiting, byHost: map[netip.Addr]int{}},
+		admitted: connSet{size: maxAdmitted, byHost: map[netip.Addr]int{}},
 		paces:    map[netip.Addr]rate.Limiter{},
 	}
 }
 
 // allows reports whether a host may begin a handshake now.
-func (all *guests) allows(host netip.Addr) bool {
+func (all *inboundConns) allows(host netip.Addr) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if len(all.paces) >= maxPaced {
@@ -57,36 +57,36 @@ func (all *guests) allows(host netip.Addr) bool {
 }
 
 // forgive forgets the handshakes of a host, because one has succeeded.
-func (all *guests) forgive(host netip.Addr) {
+func (all *inboundConns) forgive(host netip.Addr) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	delete(all.paces, host)
 }
 
 // move takes g out of its room, and puts it into another unless that is nil.
-func (all *guests) move(g *Guest, to *room) {
+func (all *inboundConns) move(g *Guest, to *connSet) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if g.room != nil {
-		g.room.remove(g)
+	if g.set != nil {
+		g.set.remove(g)
 	}
 	if to != nil && g.Context.Err() == nil {
 		to.add(g)
 	}
 }
 
-// room holds a bounded number of guests. A full room ends the oldest guest of the host that has
+// connSet holds a bounded number of guests. A full room ends the oldest guest of the host that has
 // the most. It never refuses the newest, because then idle connections could keep members out.
-type room struct {
+type connSet struct {
 	size   int
-	guests []*Guest // oldest first
+	conns  []*Guest // oldest first
 	byHost map[netip.Addr]int
 }
 
-func (r *room) add(g *Guest) {
-	if len(r.guests) == r.size {
-		out, most := r.guests[0], fewGuests
-		for _, other := range r.guests {
+func (r *connSet) add(g *Guest) {
+	if len(r.conns) == r.size {
+		out, most := r.conns[0], connsPerMember
+		for _, other := range r.conns {
 			if n := r.byHost[other.host]; n > most {
 				out, most = other, n
 			}
@@ -94,15 +94,15 @@ func (r *room) add(g *Guest) {
 		r.remove(out)
 		out.cancel(ErrCrowded)
 	}
-	g.room = r
-	r.guests = append(r.guests, g)
+	g.set = r
+	r.conns = append(r.conns, g)
 	r.byHost[g.host]++
 }
 
-func (r *room) remove(g *Guest) {
-	i := slices.Index(r.guests, g)
-	g.room = nil
-	r.guests = slices.Delete(r.guests, i, i+1)
+func (r *connSet) remove(g *Guest) {
+	i := slices.Index(r.conns, g)
+	g.set = nil
+	r.conns = slices.Delete(r.conns, i, i+1)
 	r.byHost[g.host]--
 	if r.byHost[g.host] == 0 {
 		delete(r.byHost, g.host)

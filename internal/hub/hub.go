@@ -67,7 +67,7 @@ type Hub struct {
 	owner   atomic.Pointer[owner]
 	bridge  sockets.Bridge
 	links   links
-	guests  guests
+	inbound inboundConns
 
 	stop       context.CancelFunc
 	closing    atomic.Bool
@@ -91,7 +91,7 @@ func New(trust *Trust, dial Dialer) *Hub {
 		dial:    dial,
 		process: rand.Uint64(),
 		links:   links{byAddress: map[memberlist.Address]*link{}, retired: map[*link]bool{}},
-		guests:  newGuests(),
+		inbound: newInboundConns(),
 		done:    make(chan struct{}),
 	}
 	h.Running, h.stop = context.WithCancel(context.Background())

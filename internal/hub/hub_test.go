@@ -125,7 +125,7 @@ func TestAdvertise(t *testing.T) {
 }
 
 func TestRoomForgetsAHostWithItsLastGuest(t *testing.T) {
-	r, g := room{size: 1, byHost: map[netip.Addr]int{}}, new(Guest)
+	r, g := connSet{size: 1, byHost: map[netip.Addr]int{}}, new(Guest)
 	r.add(g)
 	r.remove(g)
 	if len(r.byHost) > 0 {
