@@ -64,8 +64,8 @@ func (o *outbox) push(now time.Time, r *record, isOwn bool) {
 
 func (o *outbox) taken() uint64 { return o.pushed - uint64(len(o.records)) }
 
-// hurry lets the records that wait leave as soon as full packets would.
-func (o *outbox) hurry() { o.urgent = o.pushed }
+// expedite lets the records that wait leave as soon as full packets would.
+func (o *outbox) expedite() { o.urgent = o.pushed }
 
 // due returns when the next packet may leave, if there are records.
 func (o *outbox) due(room int) (time.Time, bool) {

@@ -85,7 +85,7 @@ func (c *core) sendAlongTree(now time.Time) {
 		c.tree.pace.Spend(treePause)
 		packet, n := pack(now, records, c.room)
 		if n < len(records) && records[0].sender == c.own.sender {
-			c.outbox.hurry()
+			c.outbox.expedite()
 		}
 		for _, to := range nodes {
 			if p := c.peerNamed(to.Name); p == nil || !p.ignores() {

@@ -444,14 +444,14 @@ func TestRoundsOfPushPull(t *testing.T) {
 
 	v = newViewer(0, 1000)
 	v.roundsOf(61*time.Second, equal)
-	v.hurry(v.now, reconcile.Steady)
+	v.expediteSync(v.now, reconcile.Steady)
 	if got := v.roundsOf(100*time.Second, DeltaSync{Ended: swim.TooDifferent}); got != "x" {
 		t.Errorf("after an extra round with whole tables: %s", got)
 	}
 
 	v = newViewer(0, 1000)
 	v.roundsOf(61*time.Second, equal)
-	v.hurry(v.now, reconcile.Steady)
+	v.expediteSync(v.now, reconcile.Steady)
 	if got := v.roundsOf(200*time.Second, equal); got != "xxxC" {
 		t.Errorf("after gossip has cut updates short: %s", got)
 	}
@@ -463,7 +463,7 @@ func TestUserStateTravelsDuringAMassStart(t *testing.T) {
 	kinds := ""
 	for range 600 {
 		until := v.now.Add(time.Second)
-		v.hurry(v.now, reconcile.Hasty)
+		v.expediteSync(v.now, reconcile.Fast)
 		kinds += v.roundsOf(time.Second, DeltaSync{Ended: swim.TooDifferent})
 		v.now = until
 	}

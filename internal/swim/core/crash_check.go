@@ -133,11 +133,11 @@ func (c *Core) resumeCrashCheck(now time.Time, m *member) {
 	}
 }
 
-// hurryMetaChange lets a queued metadata change of m travel like the update about a crash, because a witness has accused an older
+// expediteMetaChange lets a queued metadata change of m travel like the update about a crash, because a witness has accused an older
 // incarnation. Members that have the change ignore the accusation, so the witness needs the change quickly.
-func (c *Core) hurryMetaChange(now time.Time, m *member) {
+func (c *Core) expediteMetaChange(now time.Time, m *member) {
 	if m.Update != nil && m.Update.Value.Class == gossip.MetaChange {
-		c.pacer.Hurry(c.health.Unsettled(now))
+		c.pacer.Expedite(c.health.Unsettled(now))
 		// A push/pull may have raised m.incarnation without bringing the record.
 		c.queueUrgent(now, update{Kind: wire.TypeAlive, About: m, Incarnation: m.Update.Value.Incarnation}, 0)
 	}

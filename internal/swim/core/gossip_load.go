@@ -54,9 +54,9 @@ func (c *Core) cutShort(now time.Time, class table.Class) (headStart int) {
 	switch {
 	case headStart == 0:
 	case class == gossip.Join:
-		c.hurry(now, reconcile.Hasty)
+		c.expediteSync(now, reconcile.Fast)
 	default:
-		c.hurry(now, reconcile.Steady)
+		c.expediteSync(now, reconcile.Steady)
 	}
 	return headStart
 }
@@ -93,7 +93,7 @@ func (c *Core) loadRound(now time.Time) {
 		return
 	}
 	if c.gossip.Len() > gossip.ShedAbove && c.missesAreRepaired(now) && c.removeUpdates(gossip.Join, limit-min(limit, c.pacer.CutLimit())/2) {
-		c.hurry(now, reconcile.Steady)
+		c.expediteSync(now, reconcile.Steady)
 	}
 	bytes := 0
 	for _, m := range targets {

@@ -78,7 +78,7 @@ func (c *Core) queue(now time.Time, n update, headStart int) {
 	crash := sp != nil && len(sp.witnesses) > 0
 	c.pacer.Queued(c.health.Unsettled(now), crash)
 	if crash && c.prefersZone() { // most packets stay in the zone, so a few would miss members elsewhere
-		c.pacer.HurryRepeats()
+		c.pacer.ExpediteRepeats()
 	}
 	c.wakeGossip(now)
 	if n.About == c.self {

@@ -117,13 +117,13 @@ func (f *leaveCheck) onAck(c *Core, now time.Time, in *swim.Message) {
 			c.awaitEnd(now, m) // the suspicion may have waited for the leave check: see suspicionTimer.onTimer
 		}
 	} else {
-		f.hurryGossip(c, now)
+		f.expediteGossip(c, now)
 	}
 }
 
 // onTimer asks the member for the last time, or believes its leave message.
 func (f *leaveCheck) onTimer(c *Core, now time.Time) {
-	f.hurryGossip(c, now)
+	f.expediteGossip(c, now)
 	if now.Before(f.exit.until) {
 		f.checkExit(c, now)
 		return
@@ -242,9 +242,9 @@ func (f *leaveCheck) onDialed(_ *Core, _ time.Time, result dialResult) {
 
 func (f *leaveCheck) count(w *waits, _ uint32) { w.leaveChecks++ }
 
-// hurryGossip ends the wait that passLeaveOn has begun, because the member has not confirmed its
+// expediteGossip ends the wait that passLeaveOn has begun, because the member has not confirmed its
 // leave message, and so may have told only a few.
-func (f *leaveCheck) hurryGossip(c *Core, now time.Time) {
+func (f *leaveCheck) expediteGossip(c *Core, now time.Time) {
 	if f.gossipWaits && mayRunOriginal(f.member) {
 		f.gossipWaits = false
 		c.queueDead(now, f.member, f.member.Name())

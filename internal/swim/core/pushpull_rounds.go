@@ -69,9 +69,9 @@ func (c *Core) planSooner(now time.Time) {
 	}
 }
 
-// hurry asks for rounds at that pace, and plans the first one.
-func (c *Core) hurry(now time.Time, pace reconcile.Pace) {
-	c.reconcile.Hurry(now, pace)
+// expediteSync asks for rounds at that pace, and plans the first one.
+func (c *Core) expediteSync(now time.Time, pace reconcile.Pace) {
+	c.reconcile.Expedite(now, pace)
 	c.planSooner(now)
 }
 

@@ -115,21 +115,21 @@ func (p *Pacer) Queued(unsettled, crash bool) {
 	switch {
 	case !crash:
 	case p.suspectOrDead() >= ManySuspects: // much of the gossip goes to members that have crashed, so the repeats cannot wait
-		p.HurryRepeats()
+		p.ExpediteRepeats()
 	case unsettled: // packets are being lost
 		p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(false)+1)
 	default:
-		p.Hurry(false)
+		p.Expedite(false)
 	}
 }
 
-// HurryRepeats lets all transmissions of the update about a crash follow quickly, and not only the first ones.
-func (p *Pacer) HurryRepeats() {
+// ExpediteRepeats lets all transmissions of the update about a crash follow quickly, and not only the first ones.
+func (p *Pacer) ExpediteRepeats() {
 	p.updates.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
 }
 
-// Hurry lets the next rounds follow as quickly as those with the update about a crash.
-func (p *Pacer) Hurry(unsettled bool) {
+// Expedite lets the next rounds follow as quickly as those with the update about a crash.
+func (p *Pacer) Expedite(unsettled bool) {
 	p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(unsettled))
 }
 

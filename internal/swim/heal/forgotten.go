@@ -19,7 +19,7 @@ func (h *Search) Forgotten(now time.Time, name string) {
 		stillSought := s.Answered && !s.since.IsZero()
 		if stillSought && s.forgot == "" && s.had(name) {
 			s.forgot, s.since = name, now
-			h.hurrySeed(s)
+			h.expediteSeed(s)
 		}
 	}
 	h.PlanSeeds(now)
@@ -45,7 +45,7 @@ func (h *Search) RenewTable(now time.Time, failures int) bool {
 		there := slices.IndexFunc(s.residents, func(r resident) bool { return r.name != h.p.Name && !h.isAway(r) })
 		if there >= 0 && s.forgot == "" && now.Sub(s.active) < staleTime {
 			s.forgot = s.residents[there].name
-			h.hurrySeed(s)
+			h.expediteSeed(s)
 			h.PlanSeeds(now)
 			return true
 		}

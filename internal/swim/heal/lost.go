@@ -124,7 +124,7 @@ func (h *Search) Lost(now time.Time, m *table.Member, cluster swim.ClusterIDs) {
 	if len(h.lost) > maxLost {
 		h.lost = dropOldest(h.lost, func(l lost) bool { return l.unheard })
 	}
-	h.hurry(now)
+	h.expedite(now)
 }
 
 // dropOldest removes the first entry that is expendable, or else the first one.
@@ -192,8 +192,8 @@ func (h *Search) Forget(name string) bool {
 	return wasLost || wasSeed || wasResident
 }
 
-// hurry makes the pauses between pings to lost members short again.
-func (h *Search) hurry(now time.Time) {
+// expedite makes the pauses between pings to lost members short again.
+func (h *Search) expedite(now time.Time) {
 	h.interval = 0
 	h.schedule(now)
 }
@@ -296,16 +296,16 @@ func (h *Search) Unreached(name string) bool {
 
 // Reached follows a push/pull with a lost member. There may be more members to find, so the pauses become
 // short again. But a delegate may refuse this member each time. Then the pauses go on growing.
-func (h *Search) Reached(now time.Time, name string) (hurried bool) {
+func (h *Search) Reached(now time.Time, name string) (expedited bool) {
 	l := h.named(name)
-	hurried = l == nil || !l.reached
-	if hurried {
-		h.hurry(now)
+	expedited = l == nil || !l.reached
+	if expedited {
+		h.expedite(now)
 	}
 	if l != nil {
 		l.reached = true
 	}
-	return hurried
+	return expedited
 }
 
 // Check adds the invariants of the search that do not hold.

@@ -37,9 +37,9 @@ const (
 	// maxResidents is how many members are remembered for one host name.
 	maxResidents = 32
 
-	// A seed at which no node answers is tried seedHaste times in a HealInterval. With the defaults the
+	// A seed at which no node answers is tried seedSpeedup times in a HealInterval. With the defaults the
 	// longest pause is 15 s, and an attempt takes up to 10 s. So a seed is found within 30 s of its start.
-	seedHaste = 3
+	seedSpeedup = 3
 
 	// seedsTogether is how many seeds are tried at a time. With more seeds to try, the pauses grow.
 	seedsTogether = 8
@@ -267,7 +267,7 @@ func (h *Search) PlanSeeds(now time.Time) {
 		}
 	}
 
-	gap := h.p.HealInterval / seedHaste / healTogether // between the attempts of two members
+	gap := h.p.HealInterval / seedSpeedup / healTogether // between the attempts of two members
 	longestSpread := time.Duration(max(0, h.table.Live()-seedCallers)) * gap
 	for _, s := range worth {
 		if s.justLost && s.due.Sub(now) > 2*s.pause+longestSpread { // the cluster has shrunk
@@ -297,7 +297,7 @@ func (h *Search) longestSeedPause(now time.Time, s *seed, worth []*seed) time.Du
 	}
 	pause := h.longestPause() * time.Duration(1+(rank-1)/seedsTogether)
 	if !s.occupied {
-		pause /= seedHaste
+		pause /= seedSpeedup
 	}
 	if !s.fades(now) {
 		return pause
@@ -405,14 +405,14 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 			s.since, s.nonMember = now, false
 		}
 		if went || alone {
-			h.hurrySeed(s)
+			h.expediteSeed(s)
 		}
 	}
 	h.PlanSeeds(now)
 }
 
-// hurrySeed makes the pauses of s short again. It leaves a first pause alone, or frequent calls would put the attempt off.
-func (h *Search) hurrySeed(s *seed) {
+// expediteSeed makes the pauses of s short again. It leaves a first pause alone, or frequent calls would put the attempt off.
+func (h *Search) expediteSeed(s *seed) {
 	if s.justLost && s.forgot != "" { // now this node has a reason of its own
 		s.dropPlan()
 		s.justLost = false

@@ -14,8 +14,8 @@ const (
 	// With fewer than one such member in repairShare, gossip misses hardly more members than without any.
 	repairShare = 10
 
-	// The pauses last between a PushPullInterval divided by repairHaste, and twice that: 3.75 to 7.5 s in a LAN.
-	repairHaste = 8
+	// The pauses last between a PushPullInterval divided by repairSpeedup, and twice that: 3.75 to 7.5 s in a LAN.
+	repairSpeedup = 8
 )
 
 // RepairIsDue is called in each ProbeInterval, and reports whether this node begins such an exchange now.
@@ -23,7 +23,7 @@ func (r *Reconciler) RepairIsDue(now time.Time) bool {
 	if !r.p.StateRepairs || r.p.PushPullInterval <= 0 {
 		return false
 	}
-	pause := r.p.PushPullInterval / repairHaste
+	pause := r.p.PushPullInterval / repairSpeedup
 	first := r.repairAt.IsZero()
 	due := !first && !now.Before(r.repairAt)
 	many := r.table.Count(swim.Suspect)+r.table.Count(swim.Dead) >= max(2, r.table.Len()/repairShare)

@@ -34,7 +34,7 @@ type rounds struct {
 	wholes   uint8         // hellos in a row that were answered with a table, wholesEnough at most
 	skipped  uint8         // regular rounds in a row that have sent no hello because wholes is at wholesEnough
 
-	hurried [paces]uint8 // the rounds of each pace that are still to come
+	expedited [paces]uint8 // the rounds of each pace that are still to come
 
 	joined bool  // the exchange that follows a join has been planned
 	open   int32 // push/pulls of the round in progress
@@ -46,7 +46,7 @@ type Pace uint8
 
 const (
 	Steady Pace = iota // extra rounds, because gossip has cut updates short and some members may miss it
-	Hasty              // extra rounds haste times as often, because programs wait until all members know each other
+	Fast               // extra rounds haste times as often, because programs wait until all members know each other
 	stormy             // regular rounds at once, with whole tables, which bring keys too: see Storm
 	paces
 )
@@ -64,7 +64,7 @@ const (
 	extraRounds = 3
 
 	// During a mass start, extra rounds come haste times as often, and may cost haste times as much.
-	haste = 10
+	speedup = 10
 
 	// An extra round comes early by a random time, up to its pause divided by extraJitter. Members
 	// that want a round because of the same update must not all begin together.
@@ -81,7 +81,7 @@ const (
 func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members int) {
 	d = swim.Dial{Kind: swim.DialPushPull, Compare: true}
 	r.count(Steady)
-	r.count(Hasty)
+	r.count(Fast)
 	if r.extra {
 		return d, 1
 	}
@@ -154,8 +154,8 @@ func (r *Reconciler) Pause() time.Duration {
 func (r *Reconciler) Ended(now time.Time) time.Time {
 	pause := r.Pause()
 	share := min(1, float64(r.cost)/float64(max(1, r.table.Len())))
-	if r.wants(Hasty) {
-		share /= haste
+	if r.wants(Fast) {
+		share /= speedup
 	}
 	r.cost = 0
 	r.rested = now.Sub(r.table.Epoch()) + time.Duration(share*float64(pause))
@@ -171,18 +171,18 @@ func (r *Reconciler) Regular(due time.Time) {
 	r.extra = false
 }
 
-// Hurry asks for rounds before the next regular one, and Sooner plans them. Each pace keeps its own count, because a
+// Expedite asks for rounds before the next regular one, and Sooner plans them. Each pace keeps its own count, because a
 // lasting request for a slow pace must neither end a quicker one nor prolong it.
-func (r *Reconciler) Hurry(now time.Time, pace Pace) {
-	becomesHasty := pace == Hasty && !r.wants(Hasty)
-	if at := now.Sub(r.table.Epoch()); becomesHasty && r.rested > at {
-		r.rested = at + (r.rested-at)/haste
+func (r *Reconciler) Expedite(now time.Time, pace Pace) {
+	becomesFast := pace == Fast && !r.wants(Fast)
+	if at := now.Sub(r.table.Epoch()); becomesFast && r.rested > at {
+		r.rested = at + (r.rested-at)/speedup
 	}
-	r.hurried[pace] = pace.rounds()
+	r.expedited[pace] = pace.rounds()
 }
 
-func (r *Reconciler) wants(pace Pace) bool { return r.hurried[pace] > 0 }
-func (r *Reconciler) count(pace Pace)      { r.hurried[pace] = max(r.hurried[pace], 1) - 1 }
+func (r *Reconciler) wants(pace Pace) bool { return r.expedited[pace] > 0 }
+func (r *Reconciler) count(pace Pace)      { r.expedited[pace] = max(r.expedited[pace], 1) - 1 }
 
 // Sooner returns the time of a round before the one at next, if one is wanted and there is time for it.
 func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
@@ -199,12 +199,12 @@ func (r *Reconciler) planExtra(now, next time.Time) (due time.Time, ok bool) {
 	if r.wholes > 0 || !r.UsesDeltaSync() {
 		return due, false
 	}
-	if !r.wants(Steady) && !r.wants(Hasty) {
+	if !r.wants(Steady) && !r.wants(Fast) {
 		return due, false
 	}
 	pause := r.p.PushPullInterval / extraRounds
-	if r.wants(Hasty) {
-		pause /= haste
+	if r.wants(Fast) {
+		pause /= speedup
 	}
 	due = swim.MaxTime(now.Add(pause), r.table.Epoch().Add(r.rested))
 	if !due.Before(next) {
@@ -264,11 +264,11 @@ const (
 
 // Storm reports whether many members join at once. If so, it asks for push/pulls. waiting is the length of the gossip queue.
 func (r *Reconciler) Storm(now time.Time, waiting int) bool {
-	lasts := r.hurried[stormy] == stormPulls // until the first push/pull, even if the queue is short for a moment
+	lasts := r.expedited[stormy] == stormPulls // until the first push/pull, even if the queue is short for a moment
 	storm := lasts || waiting >= max(stormUpdates, r.table.Len()/stormShare)
 	if r.p.PushPullInterval <= 0 || !storm {
 		return false
 	}
-	r.Hurry(now, stormy)
+	r.Expedite(now, stormy)
 	return true
 }
