@@ -106,14 +106,14 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 
 // whoReaches asks three members to ping target, and returns one that got an answer, or "".
 func (m *Memberlist) whoReaches(ctx context.Context, target *swim.Node) (string, error) {
-	helpers := slices.DeleteFunc(asNodes(m.inbox.Members()), func(n *Node) bool { return n.Name == m.name || n.Name == target.Name })
+	peers := slices.DeleteFunc(asNodes(m.inbox.Members()), func(n *Node) bool { return n.Name == m.name || n.Name == target.Name })
 	var pings []driver.Operation
-	for _, n := range helpers[:min(3, len(helpers))] {
+	for _, n := range peers[:min(3, len(peers))] {
 		pings = append(pings, pingThrough((*swim.Node)(n), target))
 	}
 	ends, err := m.driver.MeasureAll(ctx, pings, 0)
 	if i := slices.IndexFunc(ends, func(how swim.Completion) bool { return how.OK }); i >= 0 {
-		return helpers[i].Name, nil
+		return peers[i].Name, nil
 	}
 	return "", err
 }
@@ -122,6 +122,6 @@ func pingDirectly(n *swim.Node) driver.Operation {
 	return func(s *core.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, nil) }
 }
 
-func pingThrough(helper, target *swim.Node) driver.Operation {
-	return func(s *core.Core, now time.Time) swim.Ticket { return s.PingThrough(now, helper, target) }
+func pingThrough(peer, target *swim.Node) driver.Operation {
+	return func(s *core.Core, now time.Time) swim.Ticket { return s.PingThrough(now, peer, target) }
 }

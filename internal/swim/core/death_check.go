@@ -72,8 +72,8 @@ func (d *deathCheck) send(c *Core, now time.Time) {
 	if !heard {
 		return
 	}
-	mayHelp := func(h *member) bool { return c.isPartner(now, h) }
-	for _, h := range c.table.Pick(c.p.IndirectChecks, c.rng, mayHelp) {
+	eligible := func(h *member) bool { return c.isPartner(now, h) }
+	for _, h := range c.table.Pick(c.p.IndirectChecks, c.rng, eligible) {
 		c.sendTo(h, c.appendIndirectPing(c.fx.Buf, d.seq, &m.Record().Node, false))
 	}
 }

@@ -27,7 +27,7 @@ func (c *Core) noteReception(now time.Time) {
 // sent anything, not even a nack. (Lifeguard, section IV-A, only makes the next probe
 // longer.) A deaf node also refutes: see refutePreemptively.
 func (c *Core) checkIsolation(now time.Time, p *probe) bool {
-	if len(p.helpers) == 0 {
+	if len(p.indirectPeers) == 0 {
 		return false
 	}
 	isolated, begins := c.health.DetectIsolation(now, p.sent)

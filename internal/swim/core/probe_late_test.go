@@ -23,8 +23,8 @@ func TestLogWaitsForTheDirectAckAfterAnIndirectOne(t *testing.T) {
 			s.handleAck(now, &swim.Message{Received: now, From: from.Endpoint(), Ack: wire.Ack{SeqNo: p.seq}})
 		}
 		s.fx.Reset()
-		ack(p.helpers[0].member, 200*time.Millisecond)
-		ack(p.helpers[1].member, 210*time.Millisecond)
+		ack(p.indirectPeers[0].member, 200*time.Millisecond)
+		ack(p.indirectPeers[1].member, 210*time.Millisecond)
 		if detailsOf(m).probe != nil || len(s.fx.Probes) > 0 {
 			t.Fatalf("after the indirect acks: probe = %v, logged = %v; want the probe ended, and nothing logged", detailsOf(m).probe, s.fx.Probes)
 		}

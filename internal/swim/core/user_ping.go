@@ -48,9 +48,9 @@ func (c *Core) PingUnder(now time.Time, n *swim.Node, key [4]byte) swim.Ticket {
 }
 
 // PingThrough asks helper to ping target. It waits one ProbeTimeout for each of the two round trips.
-func (c *Core) PingThrough(now time.Time, helper, target *swim.Node) swim.Ticket {
+func (c *Core) PingThrough(now time.Time, peer, target *swim.Node) swim.Ticket {
 	return c.startPing(now, 2*c.p.ProbeTimeout, func(seq uint32) {
-		c.fx.SendToNode(helper, c.appendIndirectPing(c.fx.Buf, seq, target, true)).Seq = seq
+		c.fx.SendToNode(peer, c.appendIndirectPing(c.fx.Buf, seq, target, true)).Seq = seq
 	})
 }
 

@@ -32,10 +32,10 @@ const (
 	// nearTries is how many members of its zone this node tries for one target.
 	nearTries = 4
 
-	// helperTries is how many members this node tries for a helper in a third zone. With three equal zones
+	// thirdZoneTries is how many members this node tries for a helper in a third zone. With three equal zones
 	// it finds none in two of a million probes. More tries would overload a small third zone.
 	// Among n members, one that claims a zone of its own is asked in about 35 of n indirect probes, instead of 3.
-	helperTries = 32
+	thirdZoneTries = 32
 )
 
 // TakeUnzoned returns up to limit members whose zone the shell must name with SetZone.
@@ -101,11 +101,11 @@ func (c *Core) patternMember(step int, distance func(members int) int) *member {
 
 // preferThirdZone replaces the first of the random helpers by an eligible member that is neither in the zone of
 // this node nor in that of the target. It changes nothing if these two are in the same zone.
-func (c *Core) preferThirdZone(helpers []*member, target *member, eligible func(*member) bool) {
-	if len(helpers) == 0 {
+func (c *Core) preferThirdZone(peers []*member, target *member, eligible func(*member) bool) {
+	if len(peers) == 0 {
 		return
 	}
-	if m := c.table.PickInThirdZone(target, helperTries, c.rng, eligible); m != nil && !slices.Contains(helpers, m) {
-		helpers[0] = c.table.Own(m)
+	if m := c.table.PickInThirdZone(target, thirdZoneTries, c.rng, eligible); m != nil && !slices.Contains(peers, m) {
+		peers[0] = c.table.Own(m)
 	}
 }

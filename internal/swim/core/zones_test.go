@@ -153,17 +153,17 @@ func TestOneHelperIsFromAThirdZone(t *testing.T) {
 		least, most int // of 300 probes, those with a helper in zone c
 	}{
 		"three zones":                    {[]string{"a", "b", "c"}, 300, 300},
-		"one member claims a third zone": {liar, 0, 300 * (helperTries + 3) / 90},
+		"one member claims a third zone": {liar, 0, 300 * (thirdZoneTries + 3) / 90},
 	} {
 		s, now := zonedCore(tt.zones, nil)
 		third := 0
 		for range 300 {
 			p := &probe{member: s.table.Named("m1"), deadline: now.Add(time.Second)}
-			p.askHelpers(s, now)
-			if slices.ContainsFunc(p.helpers, func(h helper) bool { return zoneOf(s, h.member.Name()) == "c" }) {
+			p.sendIndirectPings(s, now)
+			if slices.ContainsFunc(p.indirectPeers, func(h indirectPeer) bool { return zoneOf(s, h.member.Name()) == "c" }) {
 				third++
 			}
-			if h := p.helpers; len(h) != 3 {
+			if h := p.indirectPeers; len(h) != 3 {
 				t.Fatalf("%s: %d peers for indirect pings, want 3", name, len(h))
 			} else if h[0] == h[1] || h[0] == h[2] || h[1] == h[2] {
 				t.Fatalf("%s: peers for indirect pings = %v, want three different ones", name, h)

@@ -137,7 +137,7 @@ func (d *Detector) pingForRecovery(now time.Time, s *subject, m *table.Member) [
 		next.Verb = PingOverStream
 		next.Deadline = now.Add(c.wait)
 	} else if isIndirectAttempt {
-		next.Via = d.chooseHelper(now, c, m)
+		next.Via = d.chooseIndirectPeer(now, c, m)
 	}
 	if next.Via != "" {
 		next.Verb = PingIndirectly

@@ -161,7 +161,7 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 	c := s.check
 	next := Action{Verb: Ping, Report: s.report, Seq: c.nextSeq()}
 	if c.nextIsIndirect(now) {
-		next.Via = d.chooseHelper(now, c, m)
+		next.Via = d.chooseIndirectPeer(now, c, m)
 	}
 	if next.Via != "" {
 		next.Verb = PingIndirectly
@@ -198,16 +198,16 @@ func (c *check) wantsStream(now time.Time) bool {
 	return c.kind == measurement || c.streamsFailed == 0
 }
 
-// chooseHelper returns the name of the member that is to ping m, or "" if there is none.
-func (d *Detector) chooseHelper(now time.Time, c *check, m *table.Member) string {
-	mayHelp := func(h *table.Member) bool { return h != nil && h.Name() != m.Name() && d.isPartner(now, h) }
-	if via := c.goodPath(now); via != "" && mayHelp(d.table.Peek(via)) {
+// chooseIndirectPeer returns the name of the member that is to ping m, or "" if there is none.
+func (d *Detector) chooseIndirectPeer(now time.Time, c *check, m *table.Member) string {
+	mayAsk := func(h *table.Member) bool { return h != nil && h.Name() != m.Name() && d.isPartner(now, h) }
+	if via := c.goodPath(now); via != "" && mayAsk(d.table.Peek(via)) {
 		return via
 	}
 	notAsked := func(h *table.Member) bool {
-		return mayHelp(h) && !slices.ContainsFunc(c.pings, func(p ping) bool { return p.via == h.Name() })
+		return mayAsk(h) && !slices.ContainsFunc(c.pings, func(p ping) bool { return p.via == h.Name() })
 	}
-	for _, eligible := range []func(*table.Member) bool{notAsked, mayHelp} { // so a good path is found soon
+	for _, eligible := range []func(*table.Member) bool{notAsked, mayAsk} { // so a good path is found soon
 		for _, h := range d.table.Pick(1, d.rng, eligible) {
 			return h.Name()
 		}

@@ -234,7 +234,7 @@ func TestConfirmationKeepsToAGoodPathWhileItsMemberIsListed(t *testing.T) {
 		t.Errorf("waits %v, indirect %v", c.waits(start), c.nextIsIndirect(start))
 	}
 	n := newNode(3)
-	if via := n.chooseHelper(start, c, n.table.Named("m01")); via != "m02" {
+	if via := n.chooseIndirectPeer(start, c, n.table.Named("m01")); via != "m02" {
 		t.Errorf("asks %q", via)
 	}
 }

@@ -114,7 +114,7 @@ func (f *founder) runOrder(hello func() *wire.Message) (size int) {
 	}
 	if waited := f.now - f.order.began; silent == "" && waited >= minOrderTime(lease) {
 		f.endOrder("")
-		return max(1, len(f.helpers()))
+		return max(1, len(f.participants()))
 	} else if waited >= orderTimeout(lease) {
 		f.endOrder(fmt.Sprintf("memberlist lists %q as alive, but it does not answer", silent))
 	}
@@ -145,7 +145,7 @@ func (f *founder) judge() (size int) {
 	if absent <= len(seats)/2 && f.anyVoterEmptied() && waitedLong {
 		// Voters have lost their state while the committee changed, and the rest cannot elect. The first view
 		// waits until all in sight have given up their seats.
-		return len(f.helpers())
+		return len(f.participants())
 	}
 	return 0
 }
@@ -161,12 +161,12 @@ func (f *founder) gathered() int {
 	if f.justStartedAlone() || f.peers[0] != f.self.Name || slices.ContainsFunc(f.peers, f.hinders) {
 		return 0
 	}
-	helpers := f.helpers()
+	participants := f.participants()
 	expect := 1
-	for _, r := range helpers {
+	for _, r := range participants {
 		expect = max(expect, r.Expect)
 	}
-	if count(helpers, func(r report) bool { return r.Expect > 0 }) < expect || len(helpers) < f.outline.Size {
+	if count(participants, func(r report) bool { return r.Expect > 0 }) < expect || len(participants) < f.outline.Size {
 		return 0
 	}
 	return max(expect, f.outline.Size)
@@ -175,8 +175,8 @@ func (f *founder) gathered() int {
 // justStartedAlone reports whether the program may still be about to join a cluster that has a group.
 func (f *founder) justStartedAlone() bool { return len(f.peers) == 1 && f.now-origin < f.outline.Lease }
 
-// helpers returns the reports of those that could join a first view. Members that FlapHold keeps out of sight are among them.
-func (f *founder) helpers() []report {
+// participants returns the reports of those that could join a first view. Members that FlapHold keeps out of sight are among them.
+func (f *founder) participants() []report {
 	return slices.DeleteFunc(slices.Collect(maps.Values(f.reports)), func(r report) bool { return f.hinders(r.From) })
 }
 
