@@ -184,7 +184,7 @@ func (e *examination) readSeeds(c *core.Condition, joinErr error) (f seedFacts) 
 // missingMembers names the first cause that explains why nodes are missing from the cluster.
 func (e *examination) missingMembers(c *core.Condition, f seedFacts) {
 	s := &e.status
-	triedInVain := f.isNew && s.JoinError != ""
+	firstJoinFailed := f.isNew && s.JoinError != ""
 	mayBeRollout := !c.NoSeed && !f.absent.Split && !f.absent.Overdue
 	switch {
 	case s.Alone && c.HasLost && e.report.LastFailed.Load():
@@ -192,7 +192,7 @@ func (e *examination) missingMembers(c *core.Condition, f seedFacts) {
 	case f.hasList && mayBeRollout: // the seeds that are outside may be starting or ending
 	case f.isNew && f.joinFailed:
 		e.add(problem.JoinFailed, s.JoinError)
-	case s.Alone && (f.hasList || triedInVain):
+	case s.Alone && (f.hasList || firstJoinFailed):
 		e.addAfter(problem.Restart, problem.JoinFailed, cmp.Or(f.absent.Text, s.JoinError))
 	case f.hasList && c.NoSeed:
 		e.addAfter(problem.Restart, problem.NoSeed, noSeedText+": "+f.absent.Text)

@@ -24,9 +24,9 @@ type eventQueue struct {
 	progress wait.Progress        // counts the notices that were queued and delivered
 
 	// unseen is the member that the notice in progress changes, until that is published. Readers load it without mu.
-	unseen    atomic.Pointer[swim.Record]
-	growth    int // what unseen adds to the number of members
-	vainWaits vainWaits
+	unseen       atomic.Pointer[swim.Record]
+	growth       int // what unseen adds to the number of members
+	expiredWaits expiredWaits
 
 	subscriptions []*subscription // see Subscribe
 }
@@ -227,7 +227,7 @@ func (q *eventQueue) advance() {
 	if next, ok := q.backlog.Oldest(); ok {
 		done = next.Number - 1
 	} else {
-		q.vainWaits.inBurst = false
+		q.expiredWaits.inBurst = false
 	}
 	q.progress.FinishTo(done)
 }

@@ -31,27 +31,27 @@ const (
 	waitPause = time.Minute
 )
 
-// vainWaits remembers the waits that a callback has outlasted. events.mu guards it.
-type vainWaits struct {
+// expiredWaits remembers the waits that a callback has outlasted. events.mu guards it.
+type expiredWaits struct {
 	inBurst bool // there was one since the queue was last empty
 	last    time.Time
 	twice   bool // the one before it was less than waitPause earlier
 }
 
-func (w *vainWaits) note() {
+func (w *expiredWaits) note() {
 	if !w.inBurst {
-		*w = vainWaits{inBurst: true, last: time.Now(), twice: w.recent()}
+		*w = expiredWaits{inBurst: true, last: time.Now(), twice: w.recent()}
 	}
 }
 
-func (w *vainWaits) none() bool { return w.last.IsZero() }
+func (w *expiredWaits) none() bool { return w.last.IsZero() }
 
-func (w *vainWaits) recent() bool { return time.Since(w.last) < waitPause }
+func (w *expiredWaits) recent() bool { return time.Since(w.last) < waitPause }
 
-func (w *vainWaits) likely() bool { return w.inBurst || (w.twice && w.recent()) }
+func (w *expiredWaits) likely() bool { return w.inBurst || (w.twice && w.recent()) }
 
 // limit returns how long the next reader waits.
-func (w *vainWaits) limit(configured time.Duration) time.Duration {
+func (w *expiredWaits) limit(configured time.Duration) time.Duration {
 	switch {
 	case configured > 0:
 		return configured
@@ -132,12 +132,12 @@ func (b *Inbox) readsAhead() bool {
 	q := &b.events
 	q.mu.Lock()
 	unseen := q.unseen.Load()
-	inVain := q.vainWaits.likely()
+	wouldExpire := q.expiredWaits.likely()
 	callback := q.callback
-	limit := q.vainWaits.limit(configured)
+	limit := q.expiredWaits.limit(configured)
 	published := b.view.nextChange()
 	q.mu.Unlock()
-	if unseen == nil || inVain {
+	if unseen == nil || wouldExpire {
 		return unseen != nil
 	}
 	if !stacktrace.StopsVirtualClock(callback, published) {
@@ -153,11 +153,11 @@ func (b *Inbox) readsAhead() bool {
 	if q.unseen.Load() != unseen {
 		return false
 	}
-	if q.vainWaits.none() {
+	if q.expiredWaits.none() {
 		// On a goroutine of its own, because the reader may hold a lock that the program's logger needs.
 		b.life.Work(func() { b.report.Log.Write(logs.MembersWaited, limit, unseen.Name) })
 	}
-	q.vainWaits.note()
+	q.expiredWaits.note()
 	return true
 }
 

@@ -164,7 +164,7 @@ func (c *Core) extendDeadlines(now time.Time, lost time.Duration) {
 		if r.probe != nil || r.suspicion != nil {
 			c.note(now, m, swim.Evidence{Kind: swim.EvidencePaused, D: lost})
 		}
-		if p := r.probe; p != nil && !c.health.PausesInVain() {
+		if p := r.probe; p != nil && !c.health.ProbeRestartsExhausted() {
 			p.giveUp(c)
 			p.end(c, now, 0)
 			if !m.Gone() {

@@ -23,7 +23,7 @@ const silentProbes = 10
 func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
 	limit := max(c.p.GossipToDead, silentProbes*c.p.ProbeInterval)
 	silent := c.health.Silence(now) > limit
-	failing := c.health.ProbesInVain(now) || c.health.FailingFor(now) > limit
+	failing := c.health.ProbesKeepFailing(now) || c.health.FailingFor(now) > limit
 	unanswered := failing && !c.health.Overloaded() // pings to all would add to an overload
 	outOfTouch = (silent || unanswered) && c.p.ProbeInterval > 0
 	returned := c.reconcile.Stale.Observe(now, outOfTouch)

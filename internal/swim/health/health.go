@@ -38,14 +38,14 @@
 //	Deaf           A probe fails, and nothing   The node accuses nobody, declares      Any message. Or 6 s for each member,
 //	(deaf.go)      has arrived meanwhile.       nobody dead, and refutes in advance.   but at most 10 minutes; 4 s among three.
 //
-//	ProbesInVain   No probe is answered for     Two of three probes are skipped. The   An answered probe, or the same time
+//	ProbesKeepFailing   No probe is answered for     Two of three probes are skipped. The   An answered probe, or the same time
 //	(deaf.go)      two shortest timeouts.       others have one indirect ping.         as for Deaf.
 //
 //	Doubtful       Seven failed probes or       The node accuses one member in 8 s.    A minute.
-//	(doubtful.go)     three refutations in a row.
+//	(doubt.go)     three refutations in a row.
 //
 //	Unsettled      Any suspect refutes.         No extra probes, more pings in each    30 s without a refutation.
-//	(doubtful.go)                                  probe, and slower gossip.
+//	(doubt.go)                                  probe, and slower gossip.
 package health
 
 import (

@@ -113,9 +113,9 @@ func (h *Health) IsolationTimedOut(now time.Time) bool {
 	return h.Isolated() && !h.WithinIsolationTimeout(now)
 }
 
-// ProbesInVain reports whether no probe has been answered for so long that more pings would not help, and
+// ProbesKeepFailing reports whether no probe has been answered for so long that more pings would not help, and
 // this node does not believe yet that the others are gone. Other messages may still arrive, so the node need not be deaf.
-func (h *Health) ProbesInVain(now time.Time) bool {
+func (h *Health) ProbesKeepFailing(now time.Time) bool {
 	if h.outcomes.failed == 0 || !h.p.Has(swim.MechDeafness) {
 		return false
 	}

@@ -35,7 +35,7 @@ type pace struct {
 	recent [recoveryAcks]time.Duration
 	acks   uint8
 
-	pauses    uint8     // since the last answer to a probe, however late: see PausesInVain
+	pauses    uint8     // since the last answer to a probe, however late: see ProbeRestartsExhausted
 	backedOff bool      // see TakeRecovery
 	lowered   time.Time // see NoteNoAck
 
@@ -53,7 +53,7 @@ const (
 	maxLag       = 6  // bounds pace.lag, in ProbeIntervals
 	firstSamples = 10 // probes that a node needs to tell a slow link from a lack of processor time
 	recoveryAcks = 3  // see NoteAck
-	maxRestarts  = 8  // see PausesInVain
+	maxRestarts  = 8  // see ProbeRestartsExhausted
 	skipCycle    = 3  // see SkipsRound
 
 	lagFallDivisor = 4 // one sample lowers the lag by this part of it at most: see NoteLag
@@ -110,9 +110,9 @@ func (h *Health) TakeRecovery() bool {
 	return recovered
 }
 
-// PausesInVain reports whether probes have begun anew after so many pauses, without any answer, that they must now run
+// ProbeRestartsExhausted reports whether probes have begun anew after so many pauses, without any answer, that they must now run
 // to their end. Otherwise a process that keeps pausing would never accuse a silent member.
-func (h *Health) PausesInVain() bool { return h.pace.pauses > maxRestarts }
+func (h *Health) ProbeRestartsExhausted() bool { return h.pace.pauses > maxRestarts }
 
 // NoteNoAck lowers the lag after a probe without an ack, but only once in each BackOff. Such a probe
 // does not show that an overload has ended, so probing more often must not end the protection sooner.
@@ -163,7 +163,7 @@ func (h *Health) fallsBehind() bool {
 // SkipsRound reports whether the round that is due starts no probe. A node probes a third as often while its probes
 // are in vain, or take the processor time that it needs to catch up.
 func (h *Health) SkipsRound(now time.Time) bool {
-	return (h.ProbesInVain(now) || h.fallsBehind()) && now.UnixNano()/int64(h.p.ProbeInterval)%skipCycle != 0
+	return (h.ProbesKeepFailing(now) || h.fallsBehind()) && now.UnixNano()/int64(h.p.ProbeInterval)%skipCycle != 0
 }
 
 // BackOff returns twice the time by which the patience exceeds ProbeInterval. It is the least ack timeout,

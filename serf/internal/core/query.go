@@ -113,15 +113,15 @@ func (a *openQuery) onTimer(c *Core, now time.Time) {
 	reminderHelped := a.early > 0 && !stopped
 	a.answersAtLook = a.answers
 	a.lossy = a.lossy || reminderHelped
-	inVain := a.early >= 2 && !a.lossy
+	remindersFailed := a.early >= 2 && !a.lossy
 	switch {
 	case a.look >= earlyLooks:
 		c.remind(now, a)
 		step = earlyLooks
-		if inVain {
+		if remindersFailed {
 			step *= reminders - 1
 		}
-	case inVain, a.answers >= len(a.expected) && !a.wantsAck:
+	case remindersFailed, a.answers >= len(a.expected) && !a.wantsAck:
 		step = earlyLooks - a.look
 	case 2*a.answers >= len(a.expected) && (stopped || a.early > 0):
 		c.remind(now, a)
