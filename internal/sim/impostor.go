@@ -78,7 +78,7 @@ func (c *Cluster) forge(n *Node, from netip.AddrPort, name string, perSecond flo
 }
 
 // forgeReports lets a member tell all nodes each second that the victim loses packets, until the returned function is called.
-func (c *Cluster) forgeReports(liar, victim *Node) (stop func()) {
+func (c *Cluster) forgeReports(attacker, victim *Node) (stop func()) {
 	stopped := false
 	var next func()
 	next = func() {
@@ -87,8 +87,8 @@ func (c *Cluster) forgeReports(liar, victim *Node) (stop func()) {
 		}
 		c.After(time.Second, next)
 		for _, n := range c.Nodes {
-			if n.up && n.cluster == liar.cluster && !c.Net.Paused(n.i) {
-				c.handle(n, liar.addr(), scenario.ForgeReport(victim.Name, liar.Name, liar.addr()))
+			if n.up && n.cluster == attacker.cluster && !c.Net.Paused(n.i) {
+				c.handle(n, attacker.addr(), scenario.ForgeReport(victim.Name, attacker.Name, attacker.addr()))
 				c.perform(n)
 			}
 		}

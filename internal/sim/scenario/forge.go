@@ -33,7 +33,7 @@ func Forge(rng *rand.Rand, victim wire.Alive, from string, forger netip.AddrPort
 }
 
 // ForgeReport returns a ping in which the member liar says that the victim loses most packets.
-func ForgeReport(victim, liar string, at netip.AddrPort) []byte {
-	report := wire.LossReport{Node: victim, By: liar, Percent: 90}
-	return wire.Ping{SeqNo: 1, SourceNode: []byte(liar), SourceAddr: at.Addr().AsSlice(), SourcePort: at.Port(), Loss: report.Encode()}.Append(nil)
+func ForgeReport(victim, attacker string, at netip.AddrPort) []byte {
+	report := wire.LossReport{Node: victim, By: attacker, Percent: 90}
+	return wire.Ping{SeqNo: 1, SourceNode: []byte(attacker), SourceAddr: at.Addr().AsSlice(), SourcePort: at.Port(), Loss: report.Encode()}.Append(nil)
 }
