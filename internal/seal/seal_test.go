@@ -126,7 +126,7 @@ func TestWhatCountsAsFresh(t *testing.T) {
 	}
 	want := func(what string, now Time, h *Header, want Verdict) {
 		t.Helper()
-		if got := s.Judge(now, h); got != want {
+		if got := s.Validate(now, h); got != want {
 			t.Errorf("%s: verdict %d, want %d", what, got, want)
 		}
 	}
@@ -179,7 +179,7 @@ func TestWhatCountsAsFresh(t *testing.T) {
 	reset()
 	h = send(at(100, 0))
 	want("first", at(100, 0), h, Fresh)
-	s.Judge(at(700, 0), send(at(101, 0)))
+	s.Validate(at(700, 0), send(at(101, 0)))
 	prove(at(700, 0), send(at(101, 0)))
 	want("from before the sender's clocks stood still", at(700, 0), h, Replay)
 
@@ -226,7 +226,7 @@ func TestWhatCountsAsFresh(t *testing.T) {
 		want("proven", at(200, 0), h, Fresh)
 		want("old, in a proven session", at(200, 0), old, Replay)
 		for uptime := int64(200); uptime < 5*3600; uptime++ {
-			if s.Judge(at(uptime, 0), h) == Fresh {
+			if s.Validate(at(uptime, 0), h) == Fresh {
 				t.Fatalf("clock wrong by %d s: the packet is fresh again after %d s", skew, uptime)
 			}
 		}
@@ -237,7 +237,7 @@ func TestSessionsAreBounded(t *testing.T) {
 	s := Sessions{Max: 100}
 	for uptime := range int64(1000) {
 		h := new(Sender).Next(at(uptime, 0), new(Key), false)
-		if s.Judge(at(uptime, 0), &h) != Fresh || s.Len() > s.Max {
+		if s.Validate(at(uptime, 0), &h) != Fresh || s.Len() > s.Max {
 			t.Fatalf("refused, or too many sessions: %d", s.Len())
 		}
 	}
@@ -249,7 +249,7 @@ func TestSilentSessionsAreEvictedFirst(t *testing.T) {
 	for uptime := range int64(200) {
 		now := at(uptime, 0)
 		for _, sender := range []*Sender{&member, new(Sender), &member} {
-			if h := sender.Next(now, new(Key), false); s.Judge(now, &h) != Fresh {
+			if h := sender.Next(now, new(Key), false); s.Validate(now, &h) != Fresh {
 				t.Fatalf("a new packet is refused after %d s", uptime)
 			}
 		}
@@ -269,7 +269,7 @@ func TestForgedProofHasNoLastingEffect(t *testing.T) {
 	prove(at(100, 0), forged)
 	prove(at(101, 0), member.Next(at(101, 0), new(Key), false))
 	now := at(102+MaxAge, 0)
-	if h := member.Next(now, new(Key), false); s.Judge(now, &h) != Fresh {
+	if h := member.Next(now, new(Key), false); s.Validate(now, &h) != Fresh {
 		t.Error("the member's packets are still refused")
 	}
 }
@@ -280,12 +280,12 @@ func TestReplacedWindowRefusesEarlierPackets(t *testing.T) {
 	var member Sender
 	forged := member.Next(at(100, 0), new(Key), false)
 	forged[17] += 0x40
-	s.Judge(at(100, 0), &forged)
+	s.Validate(at(100, 0), &forged)
 	now := at(101+MaxAge, 0)
 	before, proof, after := member.Next(now, new(Key), false), member.Next(now, new(Key), false), member.Next(now, new(Key), false)
 	challenge := new(Sender).Next(now, new(Key), false)
 	s.Prove(now, &proof, &challenge)
-	if got := [...]Verdict{s.Judge(now, &before), s.Judge(now, &proof), s.Judge(now, &after)}; got != [...]Verdict{Replay, Replay, Fresh} {
+	if got := [...]Verdict{s.Validate(now, &before), s.Validate(now, &proof), s.Validate(now, &after)}; got != [...]Verdict{Replay, Replay, Fresh} {
 		t.Errorf("verdicts %v", got)
 	}
 }
@@ -330,7 +330,7 @@ func TestNoPacketIsFreshTwice(t *testing.T) {
 				recorded = append(recorded, p)
 			case len(recorded) > 0:
 				p := recorded[len(recorded)-1-rng.IntN(min(len(recorded), []int{2, 10, 1000}[rng.IntN(3)]))]
-				switch verdict := s.Judge(self.now, &p.header); {
+				switch verdict := s.Validate(self.now, &p.header); {
 				case verdict == Replay:
 				case p.challenge != Header{}:
 					if self.MadeLately(self.now, &p.challenge) {

@@ -44,8 +44,8 @@ type session struct {
 	newest int64 // the highest time in a fresh packet or a proof
 }
 
-// Judge returns the verdict on a packet, and remembers a Fresh one.
-func (s *Sessions) Judge(now Time, h *Header) Verdict {
+// Validate returns the verdict on a packet, and remembers a Fresh one.
+func (s *Sessions) Validate(now Time, h *Header) Verdict {
 	if now.Uptime-s.swept >= sweepInterval {
 		s.sweep(now)
 	}

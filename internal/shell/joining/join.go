@@ -71,7 +71,7 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 		outcome := &outcomes[r.task.position[0]]
 		if err == nil && r.task.resolved {
 			resident := r.remote.ResidentAt(r.task.to)
-			err = j.pushPull.JudgeAndMerge(r.remote)
+			err = j.pushPull.ValidateAndMerge(r.remote)
 			if err == nil {
 				within = j.inbox.TellJoined(ctx, within, r.remote.UserState())
 				joined++
@@ -127,7 +127,7 @@ func (j *Joiner) JoinIf(ctx context.Context, to swim.Endpoint, ours func(members
 	if err != nil {
 		return err
 	}
-	if err := j.pushPull.JudgeAndMerge(remote); err != nil {
+	if err := j.pushPull.ValidateAndMerge(remote); err != nil {
 		return err
 	}
 	j.inbox.TellJoined(ctx, within, remote.UserState())

@@ -49,7 +49,7 @@ func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 		remote, err := j.pushPull.Exchange(j.life.Context(), to, true)
 		if err == nil {
 			resident := remote.ResidentAt(to)
-			err = j.pushPull.JudgeAndMerge(remote)
+			err = j.pushPull.ValidateAndMerge(remote)
 			if err == nil {
 				j.driver.Step(func(s *core.Core, _ time.Time) { resident.Tell(s, d.To.Host) })
 				j.NoteJoin(nil)

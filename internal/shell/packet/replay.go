@@ -65,7 +65,7 @@ func (r *Reader) useIfFresh(body []byte) {
 	g := r.guard
 	now := r.codec.Sealer.Now()
 	g.sessions.Max = sessionsPerMember*r.inbox.NumMembers() + spareSessions
-	switch verdict := g.sessions.Judge(now, &r.Header); {
+	switch verdict := g.sessions.Validate(now, &r.Header); {
 	case verdict == seal.Replay:
 		r.handleUnproven(body) // a holder of the key may have forged the session, to make the sender look dead
 		r.drop(reason.Replay, errReplay)
@@ -201,7 +201,7 @@ func (r *Reader) takeProof(now seal.Time, quoted []byte) {
 		p.Policy = r.Policy // it may have changed since
 		r.begin(&Packet{Buf: p.body, From: p.source, Timestamp: p.received})
 		r.Opened = p.Opened
-		if g.sessions.Judge(now, &p.Header) == seal.Fresh {
+		if g.sessions.Validate(now, &p.Header) == seal.Fresh {
 			r.use(p.body)
 		} else {
 			r.drop(reason.Replay, errReplay)

@@ -67,7 +67,7 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 	case x.Ended == swim.TooDifferent, x.Ended == swim.WholeTable && digest != nil: // v0.7.0 cannot ask for the state
 		return e.dialTables(d)
 	case x.Ended == swim.WholeTable:
-		if err := e.JudgeAndMerge(remote); err != nil {
+		if err := e.ValidateAndMerge(remote); err != nil {
 			return nil, err
 		}
 	}

@@ -13,11 +13,11 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// judge returns an error if the other node's state must not be merged: this node is
+// validate returns an error if the other node's state must not be merged: this node is
 // compatible with no living member in it, or the MergeDelegate refuses it, or it belongs to
 // another cluster. The delegate is asked in joins only, and only joins make one cluster of
 // two.
-func (e *Exchanger) judge(remote *Remote) (err error) {
+func (e *Exchanger) validate(remote *Remote) (err error) {
 	remote.batches(false, func(states []wire.NodeState) bool {
 		var ok bool
 		var why *swim.Mismatch
@@ -35,14 +35,14 @@ func (e *Exchanger) judge(remote *Remote) (err error) {
 	if !remote.Join {
 		return e.checkCluster(remote)
 	}
-	if err := e.judgeIdentity(remote); err != nil {
+	if err := e.validateIdentity(remote); err != nil {
 		return err
 	}
 	return e.program.NotifyMerge(func() []*swim.Node { return e.AsNodes(remote) })
 }
 
-// judgeIdentity returns an error if this node would refuse the other node of a join, which comes first in its table.
-func (e *Exchanger) judgeIdentity(remote *Remote) (err error) {
+// validateIdentity returns an error if this node would refuse the other node of a join, which comes first in its table.
+func (e *Exchanger) validateIdentity(remote *Remote) (err error) {
 	if e.identity != nil {
 		remote.batches(false, func(states []wire.NodeState) bool {
 			err = e.identity.CheckJoin(backport.New(states[0].Alive()))

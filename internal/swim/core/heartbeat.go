@@ -46,7 +46,7 @@ func (h heartbeat) onTimer(c *Core, now time.Time) {
 	if h.PingIsDue(now, c.heardMembers(now)) {
 		h.send(c, now)
 	}
-	next, wentDown := h.Judge(now, &c.fx.Watches)
+	next, wentDown := h.Evaluate(now, &c.fx.Watches)
 	if wentDown {
 		h.maybeProbe(c, now)
 	}

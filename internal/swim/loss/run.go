@@ -107,15 +107,15 @@ func (d *Detector) advance(now time.Time, s *subject) []Action {
 	case !s.shownAt.IsZero() && !gone:
 		return d.correctReports(now, s)
 	case !s.hidden && s.check != nil && m != nil:
-		return d.judge(now, s, m)
+		return d.evaluate(now, s, m)
 	default:
 		d.Forget(s.report.Node)
 	}
 	return nil
 }
 
-// judge continues a measurement or a confirmation.
-func (d *Detector) judge(now time.Time, s *subject, m *table.Member) (actions []Action) {
+// evaluate continues a measurement or a confirmation.
+func (d *Detector) evaluate(now time.Time, s *subject, m *table.Member) (actions []Action) {
 	c := s.check
 	result := c.verdict(now, d.interval())
 	switch {

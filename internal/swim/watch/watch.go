@@ -129,8 +129,8 @@ func (h *Heartbeat[T]) Aim(to swim.Endpoint) (forget int) {
 // Pinged notes a ping.
 func (h *Heartbeat[T]) Pinged(now time.Time, seq uint32) { h.pings = append(h.pings, Ping{seq, now}) }
 
-// Judge takes the overdue watches down, and appends these changes. next is the time for Timer.
-func (h *Heartbeat[T]) Judge(now time.Time, changes *[]swim.WatchChange) (next time.Time, wentDown bool) {
+// Evaluate takes the overdue watches down, and appends these changes. next is the time for Timer.
+func (h *Heartbeat[T]) Evaluate(now time.Time, changes *[]swim.WatchChange) (next time.Time, wentDown bool) {
 	next = h.pinged.Add(h.interval)
 	for _, w := range h.watches {
 		if !w.up {

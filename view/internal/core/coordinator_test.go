@@ -374,8 +374,8 @@ func TestCoordinatorHandsOverWhenItsHeartbeatsBeginToGetLost(t *testing.T) {
 					g.voter.handleRaft(&pb.Message{Type: &kind, To: new(uint64(1))}, g.voter.address(seat))
 				}
 			}
-			g.co.judgeLoss()
-			g.co.judgeLoss() // a tick without heartbeats
+			g.co.evaluateLoss()
+			g.co.evaluateLoss() // a tick without heartbeats
 		}
 	}
 	for _, tc := range []struct {

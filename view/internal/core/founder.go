@@ -22,8 +22,8 @@ type founder struct {
 	order    *Founding         // of the program, while it runs
 	ended    uint64            // counts the orders
 
-	helloAt, judgeAt time.Duration
-	stuckSince       time.Duration // since when all in sight have been without a lease
+	helloAt, evaluateAt time.Duration
+	stuckSince          time.Duration // since when all in sight have been without a lease
 }
 
 type report struct {
@@ -47,7 +47,7 @@ func (f *founder) handleReport(m *wire.Message) {
 	if _, known := f.reports[m.From]; known || len(f.reports) < state.MaxMembers {
 		f.reports[m.From] = report{m, f.now}
 	}
-	f.judgeAt = min(f.judgeAt, f.now+judgeDelay(f.outline.Lease))
+	f.evaluateAt = min(f.evaluateAt, f.now+evaluateDelay(f.outline.Lease))
 	if m.Has(wire.Leased) {
 		f.stuckSince = 0
 		if f.order != nil {
@@ -65,14 +65,14 @@ func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 	if !m.served() && f.every(&f.helloAt, helloInterval(lease)) {
 		f.sendHellos(m, hello)
 	}
-	if len(f.reports) == 0 || !f.every(&f.judgeAt, judgeInterval(lease)) {
+	if len(f.reports) == 0 || !f.every(&f.evaluateAt, evaluateInterval(lease)) {
 		return 0
 	}
 	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > reportLife(r.Outline.Lease) })
 	if f.roster != nil {
-		return f.judgeByRoster(m)
+		return f.evaluateRoster(m)
 	}
-	return f.judge()
+	return f.evaluate()
 }
 
 // sendHellos reports to the lowest name in sight, and looks for a group.
@@ -127,8 +127,8 @@ func (f *founder) endOrder(refusal string) {
 	f.ended++
 }
 
-// judge is the rule for founding without an operator.
-func (f *founder) judge() (size int) {
+// evaluate is the rule for founding without an operator.
+func (f *founder) evaluate() (size int) {
 	size = f.gathered()
 	if size == 0 {
 		f.stuckSince = 0

@@ -23,7 +23,7 @@ func TestAfterHowManyLeasesTheRosterBootstraps(t *testing.T) {
 	const never = -1
 	outcomes(t, (*group).loseGroup, func(g *group) int {
 		for leases := range 5 {
-			if g.founder.judgeByRoster(g.m) > 0 {
+			if g.founder.evaluateRoster(g.m) > 0 {
 				return leases
 			}
 			g.now += testLease
@@ -51,12 +51,12 @@ func TestAfterHowManyLeasesTheRosterBootstraps(t *testing.T) {
 func TestWhatRestartsTheWaitForABootstrap(t *testing.T) {
 	outcomes(t, func(g *group) {
 		g.loseGroup()
-		g.founder.judgeByRoster(g.m)
+		g.founder.evaluateRoster(g.m)
 		g.now += testLease
 	}, func(g *group) int {
-		g.founder.judgeByRoster(g.m)
+		g.founder.evaluateRoster(g.m)
 		g.loseGroup()
-		return g.founder.judgeByRoster(g.m)
+		return g.founder.evaluateRoster(g.m)
 	}, map[int]when{5: {"nothing": asItIs}, 0: {
 		"an answer":       func(g *group) { g.m.answered = g.now },
 		"a silent member": func(g *group) { delete(g.founder.reports, "b") },
@@ -167,9 +167,9 @@ func TestWhenVotersThatCannotElectAreReplaced(t *testing.T) {
 	outcomes(t, func(g *group) {
 		g.loseGroup()
 		g.founder.reports["a"].Disk = emptyDir
-		g.founder.judge()
+		g.founder.evaluate()
 		g.now += 3*testLease + 1
-	}, func(g *group) int { return g.founder.judge() }, map[int]when{5: {"after three leases": asItIs}, 0: {
+	}, func(g *group) int { return g.founder.evaluate() }, map[int]when{5: {"after three leases": asItIs}, 0: {
 		"earlier":              func(g *group) { g.now-- },
 		"all have their state": (*group).loseGroup,
 		"a majority may run out of sight": func(g *group) {
@@ -179,7 +179,7 @@ func TestWhenVotersThatCannotElectAreReplaced(t *testing.T) {
 		},
 		"a member was unfit meanwhile": func(g *group) {
 			g.founder.reports["e"].Flags = wire.Unfit
-			g.founder.judge()
+			g.founder.evaluate()
 			g.founder.reports["e"].Flags = 0
 		},
 		"an epoch has just begun": func(g *group) {

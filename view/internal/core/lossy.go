@@ -90,10 +90,10 @@ func (h *heartbeats) tick(seats []state.Seat) (best *path) {
 	return best
 }
 
-// judgeLoss precedes each tick of Raft. A lossy coordinator hands over if the other voters have a majority without it.
+// evaluateLoss precedes each tick of Raft. A lossy coordinator hands over if the other voters have a majority without it.
 // The loss must have begun in its term, or loss on the whole network would cause one election after the other.
 // That would stop all failovers, because each new coordinator waits for a whole lease.
-func (c *coordinator) judgeLoss() {
+func (c *coordinator) evaluateLoss() {
 	h := &c.heartbeats
 	seats := c.state().Seats
 	best := h.tick(seats)

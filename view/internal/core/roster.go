@@ -122,8 +122,8 @@ func (f *founder) awaited() (names []string, why string) {
 	return nil, ""
 }
 
-// judgeByRoster is step 1. It returns the size of the new group, or 0.
-func (f *founder) judgeByRoster(m *member) int {
+// evaluateRoster is step 1. It returns the size of the new group, or 0.
+func (f *founder) evaluateRoster(m *member) int {
 	r := f.roster
 	inStep2 := m.isAnswered() && m.coordinator == f.self.Name && !f.ordered
 	if inStep2 || m.inRunningGroup() {

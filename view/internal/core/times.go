@@ -216,11 +216,11 @@ func helloInterval(lease time.Duration) time.Duration { return lease / 6 }
 // reportLife is for how long such a report counts.
 func reportLife(lease time.Duration) time.Duration { return lease / 2 }
 
-// judgeInterval is the longest time between two decisions whether to bootstrap.
-func judgeInterval(lease time.Duration) time.Duration { return lease / 2 }
+// evaluateInterval is the longest time between two decisions whether to bootstrap.
+func evaluateInterval(lease time.Duration) time.Duration { return lease / 2 }
 
-// judgeDelay is the longest time from a report to such a decision.
-func judgeDelay(lease time.Duration) time.Duration { return lease / 60 }
+// evaluateDelay is the longest time from a report to such a decision.
+func evaluateDelay(lease time.Duration) time.Duration { return lease / 60 }
 
 // stuckCommitteeTimeout is how long a founder waits for an election after some voters have lost
 // their state.

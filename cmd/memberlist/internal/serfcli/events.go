@@ -165,11 +165,11 @@ func (s *session) reachability(verbose bool) error {
 	if verbose {
 		s.say("Query time: %.2f sec, time to last response: %.2f sec", time.Since(began).Seconds(), last.Seconds())
 	}
-	return s.judgeAcks(alive, acks)
+	return s.evaluateAcks(alive, acks)
 }
 
-// judgeAcks compares the living members with the number of acks from each name.
-func (s *session) judgeAcks(alive, acks map[string]int) (err error) {
+// evaluateAcks compares the living members with the number of acks from each name.
+func (s *session) evaluateAcks(alive, acks map[string]int) (err error) {
 	complain := func(heading string, names []string, advice string) {
 		if len(names) > 0 {
 			s.say("%s\n\t%s\n%s", heading, strings.Join(names, "\n\t"), advice)
