@@ -125,12 +125,12 @@ func (p *program) AckPayload(dst []byte) []byte {
 }
 
 // Broadcasts and NotifyMsg run inside a life.Call of their caller, which times several calls as one.
-func (p *program) Broadcasts(room int, lane uint8, seq uint32) [][]byte {
+func (p *program) Broadcasts(room int, forwardQueue uint8, seq uint32) [][]byte {
 	if p.startup.Running() {
 		return nil
 	}
-	if d, ok := p.config.Delegate.(transmit.Flooder); ok && lane > 0 {
-		return d.TakeLane(int(lane-1), seq, packet.UserOverhead, room)
+	if d, ok := p.config.Delegate.(transmit.Flooder); ok && forwardQueue > 0 {
+		return d.TakeForwarded(int(forwardQueue-1), seq, packet.UserOverhead, room)
 	}
 	if d := p.config.Delegate; d != nil {
 		return d.GetBroadcasts(packet.UserOverhead, room)
@@ -169,9 +169,9 @@ func (p *program) EndSilence(gap time.Duration) {
 }
 
 // Backlog returns what waits in the Delegate, if that tells it.
-func (p *program) Backlog(laneAcks []uint32) (b transmit.Backlog) {
-	if d, ok := p.config.Delegate.(transmit.Flooder); ok && len(laneAcks) > 0 {
-		d.LaneAcks(laneAcks)
+func (p *program) Backlog(forwardAcks []uint32) (b transmit.Backlog) {
+	if d, ok := p.config.Delegate.(transmit.Flooder); ok && len(forwardAcks) > 0 {
+		d.ForwardAcks(forwardAcks)
 	}
 	if d, ok := p.config.Delegate.(interface{ Backlog() transmit.Backlog }); ok {
 		b = d.Backlog()

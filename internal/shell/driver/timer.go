@@ -20,7 +20,7 @@ type Program interface {
 	Zones(nodes []*swim.Node) []string
 
 	// Backlog returns the broadcasts that wait in the program, once that has got these acks of its lanes.
-	Backlog(laneAcks []uint32) transmit.Backlog
+	Backlog(forwardAcks []uint32) transmit.Backlog
 }
 
 const problemInterval = 5 * time.Second
@@ -65,7 +65,7 @@ func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) 
 	d.wakeup.fired(last, d.clock.base)
 	woken := d.clock.base
 	counts := d.swim.Counts()
-	laneAcks := d.swim.TakeLaneAcks()
+	forwardAcks := d.swim.TakeForwardAcks()
 	d.mu.Unlock()
 	params := d.settings.Params()
 	if sel.stale(woken, counts) {
@@ -74,7 +74,7 @@ func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) 
 		sel.counts = counts
 	}
 	d.askZones(p)
-	backlog := p.Backlog(laneAcks)
+	backlog := p.Backlog(forwardAcks)
 	clear(busy)
 	d.out.Gossiping(busy)
 	d.Step(func(s *core.Core, now time.Time) {

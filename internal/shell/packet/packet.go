@@ -66,7 +66,7 @@ type Program interface {
 	EndSilence(gap time.Duration)
 
 	// Broadcasts returns user messages to fill a packet. They belong to the program. It is called inside a life.Call.
-	Broadcasts(room int, lane uint8, seq uint32) [][]byte
+	Broadcasts(room int, forwardQueue uint8, seq uint32) [][]byte
 }
 
 // Verifier checks signatures, as package identity does.

@@ -124,7 +124,7 @@ func (s *Sender) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte,
 	}
 	p.underHalfFull, p.repeats = false, false
 	canFill := d.Room > UserOverhead && s.program.HasBroadcasts()
-	asksDelegate := canFill && (direct || d.Lane != 0 || s.goesOutNow(d))
+	asksDelegate := canFill && (direct || d.ForwardQueue != 0 || s.goesOutNow(d))
 	if !asksDelegate {
 		return s.sendParts(p, d, msgs, direct)
 	}
@@ -276,7 +276,7 @@ func (s *Sender) writeCustom(buf []byte, addr, name string) error {
 func (s *Sender) userBroadcasts(d *swim.Datagram, watch *stopwatch) (msgs [][]byte) {
 	watch.start()
 	s.life.Call("GetBroadcasts", "", watch.began, func() {
-		msgs = s.program.Broadcasts(d.Room, d.Lane, d.Seq)
+		msgs = s.program.Broadcasts(d.Room, d.ForwardQueue, d.Seq)
 		if !watch.together {
 			s.life.ReportSlow("GetBroadcasts", 1, watch.began)
 		}

@@ -253,7 +253,7 @@ const (
 	roundProbe round = iota
 	roundGossip
 	roundLoad
-	roundLanes
+	roundForward
 	roundPushPull
 	roundReap
 	roundHeal
@@ -271,8 +271,8 @@ func (r round) onTimer(c *Core, now time.Time) {
 		c.gossipRound(now)
 	case roundLoad:
 		c.loadRound(now)
-	case roundLanes:
-		c.laneRound(now)
+	case roundForward:
+		c.forwardRound(now)
 	case roundPushPull:
 		c.pushPullRound(now)
 	case roundReap:

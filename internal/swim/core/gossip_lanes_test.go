@@ -20,10 +20,10 @@ func floodLanes(t *testing.T, before func(*Core, time.Time), roundTrip func(lane
 	s, now := crowdedCore(31, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = time.Hour, 0, true })
 	now = pass(s, now, time.Minute)
 	var full transmit.Backlog
-	for i := range full.Lanes {
-		full.Lanes[i] = 1 << 20
+	for i := range full.ForwardBytes {
+		full.ForwardBytes[i] = 1 << 20
 	}
-	tick := s.p.GossipInterval / gossip.LaneTicks
+	tick := s.p.GossipInterval / gossip.ForwardTicks
 	ticks, acks, pings, got := int(10*time.Second/tick), map[int][]uint32{}, map[uint8]int{}, map[swim.Endpoint]int{}
 	for i := range ticks {
 		for _, seq := range acks[i] {
@@ -33,18 +33,18 @@ func floodLanes(t *testing.T, before func(*Core, time.Time), roundTrip func(lane
 		s.SetBacklog(now, full)
 		now = observe(s, now, tick, func(fx *swim.Effects) {
 			for _, d := range fx.Datagrams {
-				if d.Lane > 0 && i >= ticks/2 {
+				if d.ForwardQueue > 0 && i >= ticks/2 {
 					got[d.To]++
 				}
-				if d.Lane == 0 || d.Lo == d.Hi {
+				if d.ForwardQueue == 0 || d.Lo == d.Hi {
 					continue
 				}
 				var ping wire.Ping
 				if _, err := ping.Decode(fx.Msgs[d.Lo][1:]); err != nil {
 					t.Fatal(err)
 				}
-				pings[d.Lane]++
-				due := i + 1 + int(roundTrip(d.Lane, pings[d.Lane])/tick)
+				pings[d.ForwardQueue]++
+				due := i + 1 + int(roundTrip(d.ForwardQueue, pings[d.ForwardQueue])/tick)
 				acks[due] = append(acks[due], ping.SeqNo)
 			}
 		})
@@ -61,14 +61,14 @@ func TestLanesFollowTheirAcks(t *testing.T) {
 		"quick acks":            {func(uint8, int) time.Duration { return 0 }, top - 1, top + 1},
 		"a long way":            {func(uint8, int) time.Duration { return 100 * time.Millisecond }, top - 1, top + 1},
 		"one of ten is lost":    {func(_ uint8, n int) time.Duration { return noAck * time.Duration(n%10/9) }, top * 3 / 4, top},
-		"two of three are lost": {func(_ uint8, n int) time.Duration { return noAck * time.Duration(min(1, n%3)) }, 1, rounds / transmit.Lanes},
+		"two of three are lost": {func(_ uint8, n int) time.Duration { return noAck * time.Duration(min(1, n%3)) }, 1, rounds / transmit.ForwardQueues},
 		"a distant member":      {func(uint8, int) time.Duration { return 300 * time.Millisecond }, top / 2, top},
 		"acks become late":      {func(_ uint8, n int) time.Duration { return 300 * time.Millisecond * time.Duration(min(1, n-1)) }, 1, 3},
 		"late acks":             {func(uint8, int) time.Duration { return 600 * time.Millisecond }, 1, 3},
 		"no acks":               {func(uint8, int) time.Duration { return noAck }, 1, 3},
 	} {
 		got := slices.Sorted(maps.Values(floodLanes(t, func(*Core, time.Time) {}, test.roundTrip)))
-		if len(got) != transmit.Lanes || got[0] < test.least || got[len(got)-1] > test.most {
+		if len(got) != transmit.ForwardQueues || got[0] < test.least || got[len(got)-1] > test.most {
 			t.Errorf("%s: the targets got %v packets, want %d to %d each", name, got, test.least, test.most)
 		}
 	}
@@ -76,7 +76,7 @@ func TestLanesFollowTheirAcks(t *testing.T) {
 
 func TestSilentMemberStopsOnlyItsOwnLane(t *testing.T) {
 	got := slices.Sorted(maps.Values(floodLanes(t, func(*Core, time.Time) {}, func(lane uint8, _ int) time.Duration {
-		return noAck * time.Duration(lane/transmit.Lanes)
+		return noAck * time.Duration(lane/transmit.ForwardQueues)
 	})))
 	if got[0] > 3 || got[1] < 599 {
 		t.Errorf("the targets got %v packets", got)

@@ -103,7 +103,7 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		return
 	}
 	c.health.StrayAck(received, m.SeqNo)
-	c.pacer.LaneAck(received, m.SeqNo)
+	c.pacer.ForwardAck(received, m.SeqNo)
 	c.loss.Acked(now, m.SeqNo)
 	if !m.Left {
 		c.reconcile.Stale.Acked(m.SeqNo)

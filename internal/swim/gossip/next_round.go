@@ -27,14 +27,14 @@ type Pacer struct {
 	params *swim.Params
 	table  *table.Summary
 
-	updates    updatePacer
-	user       userPacer
-	backlog    transmit.Backlog
-	lanes      *[transmit.Lanes]lane // nil before the first flood
-	laneAcks   []uint32
-	congestion congestion
-	load       *load         // nil without load
-	changes    time.Duration // since the epoch of the table; runs ahead of the time while members change: see Changed
+	updates       updatePacer
+	user          userPacer
+	backlog       transmit.Backlog
+	forwardQueues *[transmit.ForwardQueues]forwardQueue // nil before the first flood
+	forwardAcks   []uint32
+	congestion    congestion
+	load          *load         // nil without load
+	changes       time.Duration // since the epoch of the table; runs ahead of the time while members change: see Changed
 }
 
 // NewPacer returns a Pacer with its whole budget.

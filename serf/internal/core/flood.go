@@ -12,11 +12,11 @@ import (
 // in every lane, which memberlist empties as fast as its member takes them. When most lanes have carried an event,
 // it leaves the queue of the rounds. So the rounds remain the way for events if the lanes stand still.
 type flood struct {
-	paid  time.Time // until when the rounds would be busy with the events so far, floodAfter intervals from now at most
-	ends  time.Time // paid, as it was at the last event of a flood
-	lanes [transmit.Lanes][]*broadcast
-	bytes [transmit.Lanes]int
-	ring  ring
+	paid          time.Time // until when the rounds would be busy with the events so far, floodAfter intervals from now at most
+	ends          time.Time // paid, as it was at the last event of a flood
+	forwardQueues [transmit.ForwardQueues][]*broadcast
+	bytes         [transmit.ForwardQueues]int
+	ring          ring
 
 	// The last events before a flood, since the rounds have fallen behind. The rounds may have sent them into an outage.
 	onset []*broadcast
@@ -70,20 +70,20 @@ func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 	switch {
 	case now.Before(f.ends):
 		f.ends = f.paid
-		c.addToLanes(b)
+		c.addToForwardQueues(b)
 	case f.paid.Sub(now) == most:
 		f.ends = f.paid
 		f.roundsRest = now.Add(restIntervals * c.p.GossipInterval)
 		queued := slices.SortedFunc(slices.Values(q.All()), func(a, b *broadcast) int { return cmp.Compare(a.ID(), b.ID()) })
 		for _, b := range append(f.onset, queued...) {
-			c.addToLanes(b)
+			c.addToForwardQueues(b)
 		}
 		f.onset = nil
 	default:
 		f.onset = append(f.onset[max(0, len(f.onset)+1-maxOnset):], b)
 		// A node that is cut off sees few events, but the flood may go on, and the rounds would reach nobody.
 		if sent, ok := f.ring.oldest(); ok && now.Sub(sent) > c.p.GossipInterval && now.Sub(f.ends) < sweepInterval {
-			c.addToLanes(b)
+			c.addToForwardQueues(b)
 		}
 	}
 	return b
@@ -116,65 +116,65 @@ func (f *flood) waiting(now time.Time) int {
 	return len(f.leaves)
 }
 
-// addToLanes puts b into each lane. A full lane drops its oldest event.
-func (c *Core) addToLanes(b *broadcast) {
+// addToForwardQueues puts b into each lane. A full lane drops its oldest event.
+func (c *Core) addToForwardQueues(b *broadcast) {
 	f := &c.gossip.flood
-	if b.Value.inLanes {
+	if b.Value.inForwardQueues {
 		return
 	}
-	b.Value.inLanes = true
-	c.fx.Gossip = c.fx.Gossip || f.bytes == [transmit.Lanes]int{}
-	for i := range f.lanes {
+	b.Value.inForwardQueues = true
+	c.fx.Gossip = c.fx.Gossip || f.bytes == [transmit.ForwardQueues]int{}
+	for i := range f.forwardQueues {
 		depth := c.queueDepth()
 		if i == transmit.Ring && f.ring.used {
 			depth *= ringFactor
 		}
-		c.cutLane(i, depth-1)
-		f.lanes[i] = append(f.lanes[i], b)
+		c.trimForwardQueue(i, depth-1)
+		f.forwardQueues[i] = append(f.forwardQueues[i], b)
 		f.bytes[i] += len(b.Value.msg) + messageOverhead
 	}
 }
 
-// cutLane drops the oldest events of a lane, until at most keep are left.
-func (c *Core) cutLane(lane, keep int) {
-	for f := &c.gossip.flood; len(f.lanes[lane]) > max(0, keep); {
-		if b := f.pop(lane); lane == transmit.Ring && f.ring.used {
+// trimForwardQueue drops the oldest events of a lane, until at most keep are left.
+func (c *Core) trimForwardQueue(forwardQueue, keep int) {
+	for f := &c.gossip.flood; len(f.forwardQueues[forwardQueue]) > max(0, keep); {
+		if b := f.pop(forwardQueue); forwardQueue == transmit.Ring && f.ring.used {
 			c.Drop(QueueFull, "a user event that the next member has not confirmed")
-		} else if b.Value.carried > transmit.Lanes/2 { // otherwise the rounds answer for it
+		} else if b.Value.carried > transmit.ForwardQueues/2 { // otherwise the rounds answer for it
 			c.Drop(QueueFull, "a user event for a member that takes them too slowly")
 		}
 	}
 }
 
-// endStalledLanes empties the lanes in which events still wait long after the flood, so that the node can rest.
-func (c *Core) endStalledLanes(now time.Time) {
+// clearStalledForwardQueues empties the lanes in which events still wait long after the flood, so that the node can rest.
+func (c *Core) clearStalledForwardQueues(now time.Time) {
 	if f := &c.gossip.flood; now.Sub(f.ends) >= sweepInterval {
 		f.takeBack(len(f.ring.packets))
-		for i := range transmit.Lanes {
-			c.cutLane(i, 0)
+		for i := range transmit.ForwardQueues {
+			c.trimForwardQueue(i, 0)
 		}
 	}
 }
 
-func (f *flood) pop(lane int) *broadcast {
-	b := f.lanes[lane][0]
-	f.lanes[lane] = f.lanes[lane][1:]
-	if len(f.lanes[lane]) == 0 {
-		f.lanes[lane] = nil
+func (f *flood) pop(forwardQueue int) *broadcast {
+	b := f.forwardQueues[forwardQueue][0]
+	f.forwardQueues[forwardQueue] = f.forwardQueues[forwardQueue][1:]
+	if len(f.forwardQueues[forwardQueue]) == 0 {
+		f.forwardQueues[forwardQueue] = nil
 	}
-	f.bytes[lane] -= len(b.Value.msg) + messageOverhead
+	f.bytes[forwardQueue] -= len(b.Value.msg) + messageOverhead
 	return b
 }
 
-// TakeLane is Broadcasts for one lane. seq is the number of the packet's ping. Only the ring
+// TakeForwarded is Broadcasts for one lane. seq is the number of the packet's ping. Only the ring
 // takes the events that the rounds have sent often enough meanwhile, because the rounds may have reached nobody.
-func (c *Core) TakeLane(now time.Time, lane int, seq uint32, overhead, room int) (msgs [][]byte) {
+func (c *Core) TakeForwarded(now time.Time, forwardQueue int, seq uint32, overhead, room int) (msgs [][]byte) {
 	f := &c.gossip.flood
 	q := &c.gossip.events
 	packet := ringPacket{seq: seq, sent: now}
-	for limit := c.transmitLimit(q); len(f.lanes[lane]) > 0 && (msgs == nil || len(f.lanes[lane][0].Value.msg)+overhead <= room); {
-		b := f.pop(lane)
-		if lane == transmit.Ring {
+	for limit := c.transmitLimit(q); len(f.forwardQueues[forwardQueue]) > 0 && (msgs == nil || len(f.forwardQueues[forwardQueue][0].Value.msg)+overhead <= room); {
+		b := f.pop(forwardQueue)
+		if forwardQueue == transmit.Ring {
 			packet.events = append(packet.events, b)
 		} else if b.Transmits() >= limit {
 			continue
@@ -182,12 +182,12 @@ func (c *Core) TakeLane(now time.Time, lane int, seq uint32, overhead, room int)
 		msgs = append(msgs, b.Value.msg)
 		room -= len(b.Value.msg) + overhead
 		b.Value.carried++
-		if b.Value.carried > transmit.Lanes/2 && q.Remove(b) {
+		if b.Value.carried > transmit.ForwardQueues/2 && q.Remove(b) {
 			c.retire(q, b, true)
 			f.roundsRest = extend(f.roundsRest, now, c.packetShare(b.Value.msg)/2, restIntervals*c.p.GossipInterval)
 		}
 	}
-	if lane == transmit.Ring {
+	if forwardQueue == transmit.Ring {
 		f.sentInRing(packet)
 	}
 	slices.Reverse(msgs) // memberlist delivers the last message of a packet first

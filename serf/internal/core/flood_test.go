@@ -27,9 +27,9 @@ func (s *story) send(perSecond int, lasts time.Duration, lanes int) (taken int) 
 			taken++
 		}
 		for lane := range lanes {
-			s.TakeLane(s.now, lane, 1, messageOverhead, 1<<20)
+			s.TakeForwarded(s.now, lane, 1, messageOverhead, 1<<20)
 		}
-		s.LaneAcks([]uint32{1})
+		s.ForwardAcks([]uint32{1})
 		for s.HasEvent() {
 			s.NextEvent()
 		}
@@ -44,7 +44,7 @@ func TestFloodLastsWhileRoundsAreTooFew(t *testing.T) {
 		lasts     time.Duration
 		flood     bool
 	}{{30, time.Minute, false}, {1000, 100 * time.Millisecond, true}, {40, 10 * time.Second, true}, {10, 5 * time.Second, false}} {
-		s.send(step.perSecond, step.lasts, transmit.Lanes)
+		s.send(step.perSecond, step.lasts, transmit.ForwardQueues)
 		if s.now.Before(s.gossip.flood.ends) != step.flood {
 			t.Errorf("%+v: the opposite", step)
 		}
@@ -53,10 +53,10 @@ func TestFloodLastsWhileRoundsAreTooFew(t *testing.T) {
 
 func TestSenderIsToldBeyondTheStatedRate(t *testing.T) {
 	s := among(100)
-	if taken := s.send(2000, 5*time.Second, transmit.Lanes); taken != 10_000 {
+	if taken := s.send(2000, 5*time.Second, transmit.ForwardQueues); taken != 10_000 {
 		t.Errorf("at the stated rate, %d events were taken", taken)
 	}
-	if taken, most := s.send(10_000, 2*time.Second, transmit.Lanes), 2*2100+s.p.MaxQueueDepth; taken > most || taken < most-500 {
+	if taken, most := s.send(10_000, 2*time.Second, transmit.ForwardQueues), 2*2100+s.p.MaxQueueDepth; taken > most || taken < most-500 {
 		t.Errorf("beyond it, %d events were taken, want about %d", taken, most)
 	}
 	if drops := s.Take().Drops; len(drops) > 0 {
@@ -66,7 +66,7 @@ func TestSenderIsToldBeyondTheStatedRate(t *testing.T) {
 
 func TestLaneThatStandsStillCountsItsLosses(t *testing.T) {
 	s := among(100)
-	s.send(1000, 5*time.Second, transmit.Lanes-1)
+	s.send(1000, 5*time.Second, transmit.ForwardQueues-1)
 	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Reason != QueueFull || drops[0].Count != 5000-s.p.MaxQueueDepth {
 		t.Errorf("drops = %+v, want one of %d events for QueueFull", drops, 5000-s.p.MaxQueueDepth)
 	}
@@ -74,15 +74,15 @@ func TestLaneThatStandsStillCountsItsLosses(t *testing.T) {
 
 func TestLaneThatStandsStillEndsAfterTheFlood(t *testing.T) {
 	s := among(100)
-	s.send(1000, time.Second, transmit.Lanes-1)
+	s.send(1000, time.Second, transmit.ForwardQueues-1)
 	s.do("wait", "", 120)
-	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Count != 1000 || s.Backlog().Lanes != [transmit.Lanes]int{} {
+	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Count != 1000 || s.Backlog().ForwardBytes != [transmit.ForwardQueues]int{} {
 		t.Errorf("drops = %+v, backlog = %+v; want one drop of 1000 events, and empty lanes", drops, s.Backlog())
 	}
 }
 
 func TestRoundsCarryEventsOnlyIfMostLanesDoNot(t *testing.T) {
-	for lanes, want := range map[int]bool{transmit.Lanes / 2: true, transmit.Lanes/2 + 1: false} {
+	for lanes, want := range map[int]bool{transmit.ForwardQueues / 2: true, transmit.ForwardQueues/2 + 1: false} {
 		s := among(100)
 		s.send(1000, time.Second, lanes)
 		s.send(1000, time.Millisecond, 0)

@@ -65,12 +65,12 @@ func (f *flood) takeBack(n int) {
 		b.Value.carried--
 		f.bytes[transmit.Ring] += len(b.Value.msg) + messageOverhead
 	}
-	f.lanes[transmit.Ring] = slices.Insert(f.lanes[transmit.Ring], 0, lost...)
+	f.forwardQueues[transmit.Ring] = slices.Insert(f.forwardQueues[transmit.Ring], 0, lost...)
 	f.ring.packets = slices.Delete(f.ring.packets, 0, n)
 }
 
-// LaneAcks handles the numbers of acks. It takes them together, because packets of one moment overtake each other.
-func (c *Core) LaneAcks(seqs []uint32) {
+// ForwardAcks handles the numbers of acks. It takes them together, because packets of one moment overtake each other.
+func (c *Core) ForwardAcks(seqs []uint32) {
 	f := &c.gossip.flood
 	last := -1
 	for i, p := range f.ring.packets {

@@ -13,7 +13,7 @@ import (
 // flooded returns a node in a flood, whose lanes are empty.
 func flooded() *story {
 	s := among(100)
-	s.send(1000, time.Second, transmit.Lanes)
+	s.send(1000, time.Second, transmit.ForwardQueues)
 	return s
 }
 
@@ -22,7 +22,7 @@ func (s *story) ringPacket(seq uint32, send ...string) (names []string) {
 	for _, name := range send {
 		s.SendEvent(s.now, message.Event{Name: []byte(name)})
 	}
-	for _, msg := range slices.Backward(s.TakeLane(s.now, transmit.Ring, seq, messageOverhead, s.p.PacketSize)) {
+	for _, msg := range slices.Backward(s.TakeForwarded(s.now, transmit.Ring, seq, messageOverhead, s.p.PacketSize)) {
 		var e message.Event
 		if err := e.Decode(msg); err != nil {
 			panic(err)
@@ -43,13 +43,13 @@ func TestRingSendsAgainWhatIsLost(t *testing.T) {
 			s.ringPacket(uint32(1+i), name)
 		}
 		s.ringPacket(4)
-		s.LaneAcks(acks)
+		s.ForwardAcks(acks)
 		if got := fmt.Sprint(s.ringPacket(5, "new")); got != want {
 			t.Errorf("after the acks %v: %s, want %s", acks, got, want)
 		}
-		asks := s.Backlog().Lanes[transmit.Ring] > 0
-		s.LaneAcks([]uint32{5})
-		if !asks || s.Backlog().Lanes[transmit.Ring] != 0 {
+		asks := s.Backlog().ForwardBytes[transmit.Ring] > 0
+		s.ForwardAcks([]uint32{5})
+		if !asks || s.Backlog().ForwardBytes[transmit.Ring] != 0 {
 			t.Errorf("asks for a packet before the last ack: %v; after it: %v", asks, s.Backlog())
 		}
 	}
@@ -74,12 +74,12 @@ func TestRingCountsWhatItGivesUp(t *testing.T) {
 	for i := range uint32(events) {
 		s.HandleMessage(s.now, (&message.Event{LTime: uint64(2000 + i), Name: []byte("e")}).Encode())
 		s.now = s.now.Add(time.Millisecond)
-		for lane := range transmit.Lanes {
-			s.TakeLane(s.now, lane, 2+i, messageOverhead, 1)
+		for lane := range transmit.ForwardQueues {
+			s.TakeForwarded(s.now, lane, 2+i, messageOverhead, 1)
 		}
 	}
-	if f := &s.gossip.flood; len(f.ring.packets) > maxRingPackets || len(f.lanes[transmit.Ring]) > ringFactor*64 {
-		t.Errorf("%d packets and %d events are kept", len(f.ring.packets), len(f.lanes[transmit.Ring]))
+	if f := &s.gossip.flood; len(f.ring.packets) > maxRingPackets || len(f.forwardQueues[transmit.Ring]) > ringFactor*64 {
+		t.Errorf("%d packets and %d events are kept", len(f.ring.packets), len(f.forwardQueues[transmit.Ring]))
 	}
 	s.do("wait", "", 180)
 	if drops := s.Take().Drops; len(drops) == 0 || drops[0].Reason != QueueFull || drops[0].Count != events {

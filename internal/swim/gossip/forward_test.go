@@ -17,12 +17,12 @@ func TestLaneForgetsARoundTripOfLongAgo(t *testing.T) {
 	m := new(table.Table).Insert(&swim.Record{Node: swim.Node{Name: "b"}}, 1, now)
 	flood := func(lasts, roundTrip time.Duration) (window int) {
 		for end := now.Add(lasts); now.Before(end); now = now.Add(time.Second) {
-			p.backlog.Lanes[transmit.Ring] = 1 << 20
-			if seq, ok := p.LanePacket(now, transmit.Ring, m, rng); ok {
-				p.LaneAck(now.Add(roundTrip), seq)
+			p.backlog.ForwardBytes[transmit.Ring] = 1 << 20
+			if seq, ok := p.ForwardPacket(now, transmit.Ring, m, rng); ok {
+				p.ForwardAck(now.Add(roundTrip), seq)
 			}
 		}
-		return p.lanes[transmit.Ring].window
+		return p.forwardQueues[transmit.Ring].window
 	}
 	flood(time.Second, time.Millisecond)
 	if window := flood(50*time.Second, 300*time.Millisecond); window > 1 {

@@ -11,21 +11,21 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// lane carries a flood of broadcasts, which rounds have no room for, to one member. Each node has transmit.Lanes
+// forwardQueue carries a flood of broadcasts, which rounds have no room for, to one member. Each node has transmit.Lanes
 // of them, to the members at fixed distances behind it in the order of ranks. So each member gets each broadcast from
 // that many others. The distances never change, because a broadcast that is under way would miss members then.
 //
 // A lane sends one window of packets in each GossipInterval, and as many beyond the last ping that has its ack. Some
 // packets begin with such a ping. Its ack widens the window. If that ack is lost, or half of ProbeTimeout later than the
 // quickest, a link or the member may be full, and the window shrinks, down to 0. So a lane gives way before probes fail.
-type lane struct {
+type forwardQueue struct {
 	to       *table.Member
 	window   int
 	pace     rate.Limiter
 	sent     int // packets so far
 	acked    int // of these
 	pinged   int // sent, at the last ping
-	pings    []lanePing
+	pings    []forwardPing
 	lastSent time.Time
 	quickest time.Duration // round trip; half of ProbeTimeout at most
 	timely   time.Time     // when an ack last came in time
@@ -35,15 +35,15 @@ type lane struct {
 // then, so the lane is not the cause: the path has become longer.
 const forgetPathAfter = time.Minute
 
-type lanePing struct {
+type forwardPing struct {
 	seq  uint32
 	sent int // lane.sent, with the packet of this ping
 	at   time.Time
 }
 
 const (
-	// LaneTicks is how often in each GossipInterval the lanes send.
-	LaneTicks = 8
+	// ForwardTicks is how often in each GossipInterval the lanes send.
+	ForwardTicks = 8
 
 	// The largest window makes 120 packets a second by default. So a member gets up to 840 from its seven lanes.
 	firstWindow, largestWindow = 6, 24
@@ -55,38 +55,38 @@ const (
 	silentTimeouts = 4
 )
 
-// LaneDistance returns the distance of lane i among that number of members. The first one is transmit.Ring. The
+// ForwardDistance returns the distance of lane i among that number of members. The first one is transmit.Ring. The
 // others are spread, so that they differ in a small cluster, and lead to each of 100 members in 4 hops, and of 1,000 in 8.
-func LaneDistance(i, members int) int {
-	return 1 + (members-1)*[transmit.Lanes]int{0, 223, 392, 516, 670, 853, 988}[i]/1000
+func ForwardDistance(i, members int) int {
+	return 1 + (members-1)*[transmit.ForwardQueues]int{0, 223, 392, 516, 670, 853, 988}[i]/1000
 }
 
-// LanePacket counts a packet of lane i, which leads to m, if one may be sent now. seq is the number of the ping with which it
+// ForwardPacket counts a packet of lane i, which leads to m, if one may be sent now. seq is the number of the ping with which it
 // must begin, or 0. A packet that is not full waits half an interval for more broadcasts. A lane that has stopped tries
 // one packet after silentTimeouts.
-func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand) (seq uint32, ok bool) {
-	if p.lanes == nil {
-		p.lanes = new([transmit.Lanes]lane)
+func (p *Pacer) ForwardPacket(now time.Time, i int, m *table.Member, rng *rand.Rand) (seq uint32, ok bool) {
+	if p.forwardQueues == nil {
+		p.forwardQueues = new([transmit.ForwardQueues]forwardQueue)
 	}
-	l := &p.lanes[i]
-	bytes := &p.backlog.Lanes[i]
+	l := &p.forwardQueues[i]
+	bytes := &p.backlog.ForwardBytes[i]
 	interval := p.params.GossipInterval
 	pause := now.Sub(l.lastSent)
 	silent := pause >= silentTimeouts*p.params.ProbeTimeout
 	switch {
 	case l.to != m:
-		*l = lane{to: m, window: firstWindow, quickest: p.params.ProbeTimeout / 2}
+		*l = forwardQueue{to: m, window: firstWindow, quickest: p.params.ProbeTimeout / 2}
 	case silent && l.sent-l.acked >= l.window:
-		*l = lane{to: m, window: 1, quickest: l.quickest, timely: l.timely}
+		*l = forwardQueue{to: m, window: 1, quickest: l.quickest, timely: l.timely}
 	case silent:
-		*l = lane{to: m, window: min(l.window, firstWindow), quickest: l.quickest, timely: l.timely}
+		*l = forwardQueue{to: m, window: min(l.window, firstWindow), quickest: l.quickest, timely: l.timely}
 	case m.State() != swim.Alive:
 		l.window = min(l.window, 1)
 	}
 	full := *bytes >= p.params.PacketRoom
 	waitedEnough := *bytes > 0 && pause >= interval/2
 	due := full || waitedEnough
-	if !due || l.sent-l.acked >= l.window || !l.pace.Take(now, interval/time.Duration(l.window), interval/LaneTicks) {
+	if !due || l.sent-l.acked >= l.window || !l.pace.Take(now, interval/time.Duration(l.window), interval/ForwardTicks) {
 		return 0, false
 	}
 	*bytes -= p.params.PacketRoom
@@ -95,23 +95,23 @@ func (p *Pacer) LanePacket(now time.Time, i int, m *table.Member, rng *rand.Rand
 	if i == transmit.Ring || l.sent-l.pinged >= l.window/pingsInWindow {
 		seq = rng.Uint32() | 1
 		l.pinged = l.sent
-		l.pings = append(l.pings, lanePing{seq, l.sent, now})
+		l.pings = append(l.pings, forwardPing{seq, l.sent, now})
 	}
 	return seq, true
 }
 
-// TakeLaneAcks returns the numbers that LaneAck has got since the last call, as many as the lanes can wait for.
-func (p *Pacer) TakeLaneAcks() (seqs []uint32) {
-	seqs, p.laneAcks = p.laneAcks, nil
+// TakeForwardAcks returns the numbers that ForwardAck has got since the last call, as many as the lanes can wait for.
+func (p *Pacer) TakeForwardAcks() (seqs []uint32) {
+	seqs, p.forwardAcks = p.forwardAcks, nil
 	return seqs
 }
 
-// LaneAck handles an ack that may be for the ping of a lane.
-func (p *Pacer) LaneAck(received time.Time, seq uint32) {
-	p.laneAcks = append(slices.Delete(p.laneAcks, 0, max(0, len(p.laneAcks)+1-transmit.Lanes*largestWindow)), seq)
-	for i := 0; p.lanes != nil && i < len(p.lanes); i++ {
-		l := &p.lanes[i]
-		lost := slices.IndexFunc(l.pings, func(ping lanePing) bool { return ping.seq == seq })
+// ForwardAck handles an ack that may be for the ping of a lane.
+func (p *Pacer) ForwardAck(received time.Time, seq uint32) {
+	p.forwardAcks = append(slices.Delete(p.forwardAcks, 0, max(0, len(p.forwardAcks)+1-transmit.ForwardQueues*largestWindow)), seq)
+	for i := 0; p.forwardQueues != nil && i < len(p.forwardQueues); i++ {
+		l := &p.forwardQueues[i]
+		lost := slices.IndexFunc(l.pings, func(ping forwardPing) bool { return ping.seq == seq })
 		if lost < 0 {
 			continue
 		}
