@@ -13,7 +13,7 @@ import (
 // Failed members are evidence by themselves, because a killed process is declared dead before a
 // single probe has failed, and dead members are not probed.
 func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest []observed) {
-	failed := slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool { return !s.failedLately(now) })
+	failed := slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool { return !s.failedRecently(now) })
 	if len(failed) == 0 {
 		return nil, probes
 	}
@@ -71,7 +71,7 @@ func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest 
 	return found, slices.DeleteFunc(probes, func(o observed) bool { return explained(o.prober) || explained(o.target) })
 }
 
-func (s *source) failedLately(now time.Time) bool {
+func (s *source) failedRecently(now time.Time) bool {
 	return s.State == memberlist.StateDead && now.Sub(s.Since) < downFor
 }
 
@@ -96,7 +96,7 @@ func (m *Map) answering(probes []observed) []*source {
 func (m *Map) downGroups(now time.Time, answering []*source) (down, up []string) {
 	size, answers := map[string]int{}, map[string]bool{}
 	for _, s := range m.sources {
-		if !s.gone() || s.failedLately(now) {
+		if !s.gone() || s.failedRecently(now) {
 			size[s.Group]++
 		}
 	}

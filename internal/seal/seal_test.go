@@ -93,10 +93,10 @@ func TestOnlyRecentChallengesCount(t *testing.T) {
 	var s, other Sender
 	h := s.Next(at(100, 0), new(Key), false)
 	other.Next(at(100, 0), new(Key), false)
-	if !s.MadeLately(at(100+ProofTime, 0), &h) {
+	if !s.MadeRecently(at(100+ProofTime, 0), &h) {
 		t.Error("a recent header does not count")
 	}
-	if s.MadeLately(at(101+ProofTime, 0), &h) || s.MadeLately(at(200, -100), &h) || other.MadeLately(at(100, 0), &h) {
+	if s.MadeRecently(at(101+ProofTime, 0), &h) || s.MadeRecently(at(200, -100), &h) || other.MadeRecently(at(100, 0), &h) {
 		t.Error("an old or foreign header counts")
 	}
 }
@@ -333,7 +333,7 @@ func TestNoPacketIsFreshTwice(t *testing.T) {
 				switch verdict := s.Validate(self.now, &p.header); {
 				case verdict == Replay:
 				case p.challenge != Header{}:
-					if self.MadeLately(self.now, &p.challenge) {
+					if self.MadeRecently(self.now, &p.challenge) {
 						s.Prove(self.now, &p.header, &p.challenge)
 					}
 				case verdict == Fresh && used[p.header]:

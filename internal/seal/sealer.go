@@ -48,9 +48,9 @@ func (s *Sealer) Begin(c *Cipher, key *RingKey, scope *Scope) Header {
 	return h
 }
 
-// MadeLately reports whether this node has made h within the last seal.ProofTime seconds.
-func (s *Sealer) MadeLately(now Time, h *Header) bool {
+// MadeRecently reports whether this node has made h within the last seal.ProofTime seconds.
+func (s *Sealer) MadeRecently(now Time, h *Header) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.sender.MadeLately(now, h)
+	return s.sender.MadeRecently(now, h)
 }

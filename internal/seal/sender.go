@@ -57,9 +57,9 @@ func (s *Sender) Next(now Time, key *Key, addressed bool) (h Header) {
 	return h
 }
 
-// MadeLately reports whether h is from the present session, and at most ProofTime old. A
+// MadeRecently reports whether h is from the present session, and at most ProofTime old. A
 // message that quotes such a header was made after it, so it is no old recording.
-func (s *Sender) MadeLately(now Time, h *Header) bool {
+func (s *Sender) MadeRecently(now Time, h *Header) bool {
 	sessionLasts := s.left > 0 && abs(now.start()-s.start) <= maxJump
 	return sessionLasts && h.Session() == s.session && now.Unix-h.Time() <= ProofTime
 }

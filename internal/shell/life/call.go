@@ -170,8 +170,8 @@ func (c *callGate) blocked(now time.Time) (found []call) {
 		}
 		c.watched = true
 		last, ok := c.named[r.method]
-		namedLately := ok && now.Sub(last) < blockedAgain
-		if now.Sub(r.began) < BlockedAfter || namedLately {
+		namedRecently := ok && now.Sub(last) < blockedAgain
+		if now.Sub(r.began) < BlockedAfter || namedRecently {
 			continue
 		}
 		if c.named == nil {

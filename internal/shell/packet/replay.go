@@ -182,7 +182,7 @@ func (r *Reader) answerChallenge(body []byte) {
 
 // takeProof learns the sender's clock from the answer to a challenge, and judges its held packets again.
 func (r *Reader) takeProof(now seal.Time, quoted []byte) {
-	if len(quoted) != seal.HeaderLen || !r.codec.Sealer.MadeLately(now, (*seal.Header)(quoted)) {
+	if len(quoted) != seal.HeaderLen || !r.codec.Sealer.MadeRecently(now, (*seal.Header)(quoted)) {
 		r.drop(reason.Replay, errReplay)
 		return
 	}

@@ -89,7 +89,7 @@ func (c *Core) NameOwner() *swim.Node {
 // joined meanwhile go on with the other node. So the table does not count while members
 // ping this node.
 func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.NodeState) {
-	if c.self == nil || now.Sub(c.conflictCheck.listedSelf) < pingedLately*c.p.ProbeInterval {
+	if c.self == nil || now.Sub(c.conflictCheck.listedSelf) < recentPingIntervals*c.p.ProbeInterval {
 		return
 	}
 	for i := range table {
@@ -108,9 +108,9 @@ func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.Node
 	}
 }
 
-// pingedLately is for how many ProbeIntervals a ping shows that the members list this node.
+// recentPingIntervals is for how many ProbeIntervals a ping shows that the members list this node.
 // In each interval about one member pings it.
-const pingedLately = 5
+const recentPingIntervals = 5
 
 // pingedByMember notes that a member has pinged this node, so that member lists it.
 func (c *Core) pingedByMember(now time.Time) {

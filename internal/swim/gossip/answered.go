@@ -30,18 +30,18 @@ const answeredLast = 32
 func (q *Queue) MayAnswer(m *table.Member, at, pause time.Duration) bool {
 	a := &q.answered
 	newest := q.queue.Newest()
-	lately := at - pause
+	windowStart := at - pause
 	n := len(a.last)
 	for i := 1; i <= n; i++ {
 		e := &a.last[(a.next-i+n)%n]
-		if e.at <= lately {
+		if e.at <= windowStart {
 			break
 		}
 		if e.member == m && e.newest == newest {
 			return false
 		}
 	}
-	noFreeSlot := len(a.last) == 0 || a.last[a.next].at > lately // the oldest answer still counts
+	noFreeSlot := len(a.last) == 0 || a.last[a.next].at > windowStart // the oldest answer still counts
 	if noFreeSlot && len(a.last) < answeredLast {
 		a.last = slices.Insert(a.last, a.next, answer{})
 	}
