@@ -75,7 +75,7 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 	if err != nil {
 		return Path{}, err
 	}
-	p := Path{From: a, To: b, Sent: pathPings}
+	path := Path{From: a, To: b, Sent: pathPings}
 	var toA, toB []time.Duration
 	if a == m.name {
 		toA = []time.Duration{0}
@@ -87,21 +87,21 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 		case how.OK:
 			toB = append(toB, how.RTT)
 		case how.Nacked || a == m.name:
-			p.Lost++
+			path.Lost++
 		}
 	}
 	if len(toA) == 0 {
-		p.Unreachable = true
-		p.ReachedBy, err = m.whoReaches(ctx, from)
+		path.Unreachable = true
+		path.ReachedBy, err = m.whoReaches(ctx, from)
 	} else {
-		p.Answered = len(toB)
-		if p.Answered > 0 {
+		path.Answered = len(toB)
+		if path.Answered > 0 {
 			slices.Sort(toB)
-			p.RTT = max(time.Microsecond, toB[0]-slices.Min(toA))
-			p.Spread = toB[len(toB)/2] - toB[0]
+			path.RTT = max(time.Microsecond, toB[0]-slices.Min(toA))
+			path.Spread = toB[len(toB)/2] - toB[0]
 		}
 	}
-	return p, err
+	return path, err
 }
 
 // whoReaches asks three members to ping target, and returns one that got an answer, or "".

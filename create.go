@@ -141,71 +141,71 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 
 // connect makes the parts, from the ground up. Each gets the parts below it, and functions that read the settings
 // that it needs from the Config. None gets m.
-func (m *Memberlist) connect(p *program, self *swim.Node, log *logs.Logger, metrics *meter.Meter) {
-	c, l := m.config, m.life
-	var b *inbox.Inbox
-	r := report.New(report.Settings{
-		Address:          func() string { return b.Self().Address() },
-		PushPullInterval: func() time.Duration { return period(c.PushPullInterval) },
+func (m *Memberlist) connect(prog *program, self *swim.Node, log *logs.Logger, metrics *meter.Meter) {
+	conf, lifecycle := m.config, m.life
+	var nodeInbox *inbox.Inbox
+	reporter := report.New(report.Settings{
+		Address:          func() string { return nodeInbox.Self().Address() },
+		PushPullInterval: func() time.Duration { return period(conf.PushPullInterval) },
 		IsVersionError:   func(err error) bool { return errors.As(err, new(*VersionError)) },
-	}, log, metrics, l)
+	}, log, metrics, lifecycle)
 
-	core := core.New(c.coreParams(), unpredictable())
+	core := core.New(conf.coreParams(), unpredictable())
 	core.Reconciler().SetClusterID(rand.Uint64())
-	d := driver.New(driver.Settings{
-		Params:        c.coreParams,
-		Policy:        func() seal.Policy { return seal.Policy(c.sealPolicy()) },
-		CheckInterval: c.queueCheckInterval,
-	}, m.name, core, l, r)
+	nodeDriver := driver.New(driver.Settings{
+		Params:        conf.coreParams,
+		Policy:        func() seal.Policy { return seal.Policy(conf.sealPolicy()) },
+		CheckInterval: conf.queueCheckInterval,
+	}, m.name, core, lifecycle, reporter)
 	m.codec = envelope.New(envelope.Settings{
-		Label:       func() (string, bool) { return c.Label, c.SkipInboundLabelCheck },
-		Incoming:    c.incoming,
-		Outgoing:    c.outgoing,
-		Compression: c.compression,
-		Plain:       func() bool { return !c.EnableCompression && !c.Keyring.keys().Enabled() },
-	}, m.name, c.Label, metrics)
-	p.startup = inbox.NewStartup(l, c.startupGrace, func() { d.Step(afterStartup) })
-	b = inbox.New(inbox.Settings{
-		Depth:          c.handoffQueueDepth,
-		MembersWait:    func() time.Duration { return c.MembersWait },
-		HideSuspicions: func() bool { return c.HideSuspicions },
-	}, p, p.startup, self, l, r)
-	m.report = r
-	m.driver = d
-	m.inbox = b
-	m.channel = &channel.Slot{Driver: d, Report: r, Life: l}
+		Label:       func() (string, bool) { return conf.Label, conf.SkipInboundLabelCheck },
+		Incoming:    conf.incoming,
+		Outgoing:    conf.outgoing,
+		Compression: conf.compression,
+		Plain:       func() bool { return !conf.EnableCompression && !conf.Keyring.keys().Enabled() },
+	}, m.name, conf.Label, metrics)
+	prog.startup = inbox.NewStartup(lifecycle, conf.startupGrace, func() { nodeDriver.Step(afterStartup) })
+	nodeInbox = inbox.New(inbox.Settings{
+		Depth:          conf.handoffQueueDepth,
+		MembersWait:    func() time.Duration { return conf.MembersWait },
+		HideSuspicions: func() bool { return conf.HideSuspicions },
+	}, prog, prog.startup, self, lifecycle, reporter)
+	m.report = reporter
+	m.driver = nodeDriver
+	m.inbox = nodeInbox
+	m.channel = &channel.Slot{Driver: nodeDriver, Report: reporter, Life: lifecycle}
 
 	var verifier packet.Verifier
-	if id := c.Identity; id != nil {
+	if id := conf.Identity; id != nil {
 		m.identity = identity.New(identity.Settings{
-			Key: id.Key, Certificate: id.Certificate, Authorities: id.Authorities, Require: id.Require, Label: c.Label,
-		}, d, r, l)
+			Key: id.Key, Certificate: id.Certificate, Authorities: id.Authorities, Require: id.Require, Label: conf.Label,
+		}, nodeDriver, reporter, lifecycle)
 		verifier = m.identity
 	}
 	m.reader, m.sender = packet.New(packet.Settings{
-		Size:      c.udpBufferSize,
-		Room:      c.packetRoom,
-		CheckName: c.checkName,
+		Size:      conf.udpBufferSize,
+		Room:      conf.packetRoom,
+		CheckName: conf.checkName,
 		Layer:     m.channel.Handle,
-	}, p, verifier, packetTransport(m.transport), m.codec, d, b, r, l)
+	}, prog, verifier, packetTransport(m.transport), m.codec, nodeDriver, nodeInbox, reporter, lifecycle)
 	m.streams = stream.New(stream.Settings{
-		Timeout:     c.tcpTimeout,
-		CheckName:   c.checkName,
-		NoPings:     p.noStreamPings,
+		Timeout:     conf.tcpTimeout,
+		CheckName:   conf.checkName,
+		NoPings:     prog.noStreamPings,
 		RemoteError: func(text string) error { return &RemoteError{Text: text} },
 		Layer:       m.channel.Handle,
-	}, streamTransport(m.transport), m.codec, d, b, r, l)
+	}, streamTransport(m.transport), m.codec, nodeDriver, nodeInbox, reporter, lifecycle)
 	m.channel.Sender, m.channel.Streams = m.sender, m.streams
 	m.pushPull = pushpull.New(pushpull.Settings{
-		Port:         c.bindPort,
-		AllowIP:      c.IPAllowed,
+		Port:         conf.bindPort,
+		AllowIP:      conf.IPAllowed,
 		VersionError: func(why *swim.Mismatch) error { return (*VersionError)(why) },
-	}, p, m.streams, m.identity, d, b, r, l)
-	m.joiner = joining.New(joining.Settings{Port: c.bindPort, DNSConfig: c.dnsConfigPath, Transport: m.transport}, m.pushPull, d, b, r, l)
-	m.layerHandle = layer.NewHandle(r, d, m.pushPull, m.joiner, l)
+	}, prog, m.streams, m.identity, nodeDriver, nodeInbox, reporter, lifecycle)
+	m.joiner = joining.New(joining.Settings{Port: conf.bindPort, DNSConfig: conf.dnsConfigPath, Transport: m.transport}, m.pushPull, nodeDriver, nodeInbox, reporter, lifecycle)
+	m.layerHandle = layer.NewHandle(reporter, nodeDriver, m.pushPull, m.joiner, lifecycle)
 
 	m.own.watches = map[swim.Watch]*Watch{}
-	d.Connect(m.outputs())
+	nodeDriver.Connect(m.outputs())
 }
 
 // afterStartup gossips what the program has prepared during inbox.Startup.
@@ -216,11 +216,11 @@ func afterStartup(s *core.Core, now time.Time) {
 
 // outputs says which part carries out which effect of a step.
 func (m *Memberlist) outputs() driver.Outputs {
-	c := m.config
-	l := m.life
-	r := m.report
-	d := m.driver
-	b := m.inbox
+	conf := m.config
+	lifecycle := m.life
+	reporter := m.report
+	nodeDriver := m.driver
+	nodeInbox := m.inbox
 	id := m.identity
 	sender := m.sender
 	streams := m.streams
@@ -232,15 +232,15 @@ func (m *Memberlist) outputs() driver.Outputs {
 		Problems:  m.examiner().publish,
 		CloseWire: streams.CloseWire,
 		Watch:     func(w swim.Watch, e swim.WatchEvent) { watches[w].queue.Push(e) },
-		Notices:   b.Notices,
-		Deliver:   b.Deliver,
+		Notices:   nodeInbox.Notices,
+		Deliver:   nodeInbox.Deliver,
 		Send:      sender.Send,
 		Sign:      id.Wake,
-		Pong:      (&program{config: c, life: l}).Pong,
+		Pong:      (&program{config: conf, life: lifecycle}).Pong,
 		Gossiping: sender.Gossiping,
 		// Each goroutine ends at its stream's deadline at the latest, or when Shutdown closes the stream.
 		Dial: func(dial swim.Dial) {
-			l.LoopThenWork(func() (notifyUser func()) {
+			lifecycle.LoopThenWork(func() (notifyUser func()) {
 				switch dial.Kind {
 				case swim.DialWire:
 					streams.OpenWire(dial)
@@ -255,11 +255,11 @@ func (m *Memberlist) outputs() driver.Outputs {
 			})
 		},
 		Check: func() {
-			r.Keys(c.Keyring.keys(), b.NumMembers(), d.Policy())
+			reporter.Keys(conf.Keyring.keys(), nodeInbox.NumMembers(), nodeDriver.Policy())
 			if id != nil {
 				id.WarnIfCertificateEnds()
 			}
-			c.checkProtection(r.Log, slot.MutualTLS)
+			conf.checkProtection(reporter.Log, slot.MutualTLS)
 			sender.Trim()
 		},
 	}

@@ -172,7 +172,7 @@ const flaggedIncarnation = 3
 // overflows.
 func (c *Config) coreParams() swim.Params {
 	_, isSerf := c.Delegate.(layer.Tagged)
-	p := swim.Params{
+	params := swim.Params{
 		Name:            c.Name,
 		ProtocolVersion: c.ProtocolVersion,
 		DelegateMin:     c.DelegateProtocolMin,
@@ -221,16 +221,16 @@ func (c *Config) coreParams() swim.Params {
 		HealInterval: min(unlessOff(c.HealInterval, defaultHealInterval), longestHeal),
 		HealFor:      positive(c.HealTimeout, defaultHealTimeout),
 	}
-	_, p.AlwaysCompare = c.Delegate.(StateDigester)
-	if p.GossipNodes == 0 {
-		p.GossipInterval = 0 // or the protocol would wake up for nothing
+	_, params.AlwaysCompare = c.Delegate.(StateDigester)
+	if params.GossipNodes == 0 {
+		params.GossipInterval = 0 // or the protocol would wake up for nothing
 	}
 	// Without probing, SuspicionTimes computes with an interval of 1 s. It multiplies by
 	// SuspicionMaxMult after the division by 1000, so this may be 1000 times larger.
-	room := int64(suspicionRoom / cmp.Or(p.ProbeInterval, time.Second))
-	p.SuspicionMult = int(min(int64(p.SuspicionMult), room))
-	p.SuspicionMaxMult = int(min(int64(p.SuspicionMaxMult), 1000*(room/int64(p.SuspicionMult))))
-	return p
+	room := int64(suspicionRoom / cmp.Or(params.ProbeInterval, time.Second))
+	params.SuspicionMult = int(min(int64(params.SuspicionMult), room))
+	params.SuspicionMaxMult = int(min(int64(params.SuspicionMaxMult), 1000*(room/int64(params.SuspicionMult))))
+	return params
 }
 
 // maxPacketOverhead returns the largest number of bytes in a packet that are not messages.

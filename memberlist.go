@@ -144,7 +144,7 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	member := false
 	over := make(chan struct{})
 	var earlier chan struct{}
-	t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
+	ticket, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
 		member = s.Self() != nil
 		if !member {
 			return 0
@@ -174,13 +174,13 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	ctx, cancel := m.life.Bind(ctx)
 	defer cancel()
 	m.inbox.AwaitEvents(ctx, within, inbox.CallersPatience)
-	_, err := m.driver.Await(ctx, t, done)
+	_, err := m.driver.Await(ctx, ticket, done)
 	if !driver.Get(m.driver, (*core.Core).LeaveConfirmed) {
 		// Some members that were told directly have not answered, so gossip must spread the
 		// announcement. Wait until the transport has taken every copy.
 		m.sender.Flush(ctx)
 	}
-	if err == nil && t != 0 {
+	if err == nil && ticket != 0 {
 		m.awaitRemoval(ctx)
 		m.linger(ctx, func(s *core.Core) time.Duration { return s.UntilLastRepeat(time.Now()) })
 		m.linger(ctx, (*core.Core).DeliveryTime)

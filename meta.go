@@ -53,20 +53,20 @@ func (m *Memberlist) update(ctx context.Context, newMeta []byte) error {
 	if err := m.usableAsMember(); err != nil {
 		return err
 	}
-	p := &program{config: m.config, life: m.life}
+	prog := &program{config: m.config, life: m.life}
 	for {
 		own := driver.Get(m.driver, func(*core.Core) ownState { return m.own })
 		set := own.meta
 		if newMeta != nil {
 			set = newMeta
 		}
-		meta, err := p.nodeMeta(set)
+		meta, err := prog.nodeMeta(set)
 		if err != nil {
 			return err
 		}
 		next := Node(*m.inbox.Self())
 		next.Meta, next.State = meta, StateAlive
-		if err := p.approveSelf(&next); err != nil {
+		if err := prog.approveSelf(&next); err != nil {
 			return fmt.Errorf("memberlist: update refused: %w", err)
 		}
 		var current, hasLeft bool

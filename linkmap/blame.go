@@ -321,9 +321,9 @@ func (m *Map) narrow(f Finding, probes []observed) Finding {
 
 // findSplit looks for the largest two sets of at least two groups each, between which all links are cut.
 func (m *Map) findSplit(probes []observed) (f Finding, ok bool) {
-	l := m.groupLevel(maxDepth)
-	n := len(l.places)
-	unanswered := l.unansweredAtEnd(probes)
+	byGroup := m.groupLevel(maxDepth)
+	n := len(byGroup.places)
+	unanswered := byGroup.unansweredAtEnd(probes)
 	isCut := func(a, b int) bool { return a != b && unanswered[min(a, b)*n+max(a, b)] >= cutProbes }
 	cutFrom := func(others []int) (set []int) { // the groups that are cut from all others
 		for a := range n {
@@ -336,7 +336,7 @@ func (m *Map) findSplit(probes []observed) (f Finding, ok bool) {
 	widest := func(set []int) []Place {
 		var groups []string
 		for _, i := range set {
-			groups = append(groups, l.places[i].Group)
+			groups = append(groups, byGroup.places[i].Group)
 		}
 		return m.widest(groups)
 	}

@@ -41,7 +41,7 @@ func (c *Cell) Loss() float64 { return float64(c.Lost) / float64(max(1, c.Sample
 func (c *Cell) Unusual() bool { return c.Usual.High > 0 && c.P50 > c.Usual.High }
 
 // cellOf adds up probes. Their times count from epoch.
-func cellOf(epoch time.Time, probes []probe) (c Cell) {
+func cellOf(epoch time.Time, probes []probe) (cell Cell) {
 	codes := make([]uint8, 0, 64)
 	sampled, reached := tick(-1<<31), tick(-1<<31)
 	var last uint8
@@ -53,18 +53,18 @@ func cellOf(epoch time.Time, probes []probe) (c Cell) {
 				sampled, last = p.at, p.value
 			}
 		case probelog.None, probelog.NotSent:
-			c.Unanswered++
+			cell.Unanswered++
 		default:
-			c.Lost++
+			cell.Lost++
 		}
 		if p.result <= probelog.Again {
 			reached = max(reached, p.at)
 		}
 		switch p.lostOn {
 		case there:
-			c.LostThere++
+			cell.LostThere++
 		case back:
-			c.LostBack++
+			cell.LostBack++
 		}
 	}
 	since := 0 // probes since the last direct answer
@@ -73,17 +73,17 @@ func cellOf(epoch time.Time, probes []probe) (c Cell) {
 			since++
 		}
 	}
-	c.Unreachable = since > 0 && since >= min(len(probes), unreachableAfter)
-	c.Samples = len(codes)
-	if c.Samples > 0 {
+	cell.Unreachable = since > 0 && since >= min(len(probes), unreachableAfter)
+	cell.Samples = len(codes)
+	if cell.Samples > 0 {
 		slices.Sort(codes)
-		c.P50 = percentile(codes, 50, medianSamples)
-		c.P90 = percentile(codes, 90, p90Samples)
-		c.P99 = percentile(codes, 99, p99Samples)
-		c.Last = probelog.RTT(last)
-		c.LastAt = epoch.Add(time.Duration(sampled) * probelog.Tick)
+		cell.P50 = percentile(codes, 50, medianSamples)
+		cell.P90 = percentile(codes, 90, p90Samples)
+		cell.P99 = percentile(codes, 99, p99Samples)
+		cell.Last = probelog.RTT(last)
+		cell.LastAt = epoch.Add(time.Duration(sampled) * probelog.Tick)
 	}
-	return c
+	return cell
 }
 
 func percentile(sorted []uint8, percent, fewest int) time.Duration {

@@ -120,7 +120,7 @@ func (m *Map) Handle(now time.Time, r Request, got []byte) {
 		return
 	}
 	s.asking = false
-	a, err := probelog.DecodeAnswer(r.kind, got)
+	answer, err := probelog.DecodeAnswer(r.kind, got)
 	if err != nil {
 		s.next = now.Add(min(requestPause<<min(s.failures, retryDoublings), max(m.period(), longestRetry)))
 		s.failures++
@@ -134,17 +134,17 @@ func (m *Map) Handle(now time.Time, r Request, got []byte) {
 		s.next = now.Add(requestPause)
 	}
 	s.failures = 0
-	s.health = a.Health
-	s.begins = now.Add(-a.Reach)
+	s.health = answer.Health
+	s.begins = now.Add(-answer.Reach)
 	switch r.kind {
 	case probelog.Tail:
-		m.handleTail(now, s, r, &a)
+		m.handleTail(now, s, r, &answer)
 	case probelog.Sample:
-		m.handleSample(now, s, r, &a)
+		m.handleSample(now, s, r, &answer)
 	case probelog.Row:
 		s.rowRoster = r.roster
-		if len(a.Data) == len(r.roster) {
-			s.row = slices.Clone(a.Data)
+		if len(answer.Data) == len(r.roster) {
+			s.row = slices.Clone(answer.Data)
 		}
 	}
 	m.prune(now, s)

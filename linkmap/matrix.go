@@ -69,7 +69,7 @@ type matrixRow struct {
 // Matrix returns the probes of a view. Members that had left by its end have no place. After
 // [ErrTooLarge], open fewer groups.
 func (m *Map) Matrix(v View) (*Matrix, error) {
-	x := &Matrix{Depth: m.depth, From: v.From, epoch: m.epoch, usual: m.usual.ranges}
+	matrix := &Matrix{Depth: m.depth, From: v.From, epoch: m.epoch, usual: m.usual.ranges}
 	index := map[Place]int{}
 	rowOf := make([]int, len(m.sources))
 	for i, s := range m.sources {
@@ -82,35 +82,35 @@ func (m *Map) Matrix(v View) (*Matrix, error) {
 		row := matrixRow{}
 		if v.OpenAll || slices.Contains(v.Open, p.Group) {
 			p.Member, row.hash = s.Name, s.hash
-			x.From = v.Until.Add(-max(v.Until.Sub(v.From), m.round()))
-			if x.From.Before(m.epoch) && !v.Until.Before(m.epoch) { // later the tails have all that the row had
+			matrix.From = v.Until.Add(-max(v.Until.Sub(v.From), m.round()))
+			if matrix.From.Before(m.epoch) && !v.Until.Before(m.epoch) { // later the tails have all that the row had
 				row.codes, row.roster = s.row, s.rowRoster
 			}
 		}
 		if _, ok := index[p]; !ok {
-			index[p] = len(x.Places)
-			x.Places = append(x.Places, p)
-			x.rows = append(x.rows, row)
-			x.Members = append(x.Members, 0)
-			x.Failed = append(x.Failed, 0)
+			index[p] = len(matrix.Places)
+			matrix.Places = append(matrix.Places, p)
+			matrix.rows = append(matrix.rows, row)
+			matrix.Members = append(matrix.Members, 0)
+			matrix.Failed = append(matrix.Failed, 0)
 		}
 		rowOf[i] = index[p]
-		x.Members[rowOf[i]]++
+		matrix.Members[rowOf[i]]++
 		if gone || v.Failed[s.Name] {
-			x.Failed[rowOf[i]]++
+			matrix.Failed[rowOf[i]]++
 		}
 	}
-	n := len(x.Places)
+	n := len(matrix.Places)
 	if n > MaxPlaces {
 		return nil, ErrTooLarge
 	}
-	x.bins = m.sortInto(n*n, m.tick(x.From), m.tick(v.Until), func(prober, target *source, _ tick) int {
+	matrix.bins = m.sortInto(n*n, m.tick(matrix.From), m.tick(v.Until), func(prober, target *source, _ tick) int {
 		if rowOf[prober.index] < 0 || rowOf[target.index] < 0 {
 			return -1
 		}
 		return rowOf[prober.index]*n + rowOf[target.index]
 	})
-	return x, nil
+	return matrix, nil
 }
 
 // Cell returns the probes from Places[from] to Places[to].

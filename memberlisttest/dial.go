@@ -80,13 +80,13 @@ func (t *Transport) dial(ctx context.Context, out *link, to netip.AddrPort, dead
 // travel waits until one segment has crossed a link. If the link is blocked or loses the
 // segment, it is sent again later. n.mu is held, except while travel waits.
 func (t *Transport) travel(ctx context.Context, l *link, deadline time.Time) error {
-	n := t.network
+	network := t.network
 	var due time.Time // zero: not sent, or blocked
 	lost := false     // due is the time of the next attempt, and not of the arrival
 	timeout := handshakeTimeout
 	for {
 		now := time.Now()
-		blocked := n.topology.streamBlocked(l.from, l.to)
+		blocked := network.topology.streamBlocked(l.from, l.to)
 		switch {
 		case t.closed:
 			return net.ErrClosed
@@ -97,7 +97,7 @@ func (t *Transport) travel(ctx context.Context, l *link, deadline time.Time) err
 		case blocked:
 			due = time.Time{}
 		case due.IsZero(), lost && !due.After(now):
-			f := n.topology.on(l.from, l.to)
+			f := network.topology.on(l.from, l.to)
 			due = l.arrival(now, &f, 0)
 			lost = l.lost(&f, 1) > 0
 			if lost {
@@ -108,7 +108,7 @@ func (t *Transport) travel(ctx context.Context, l *link, deadline time.Time) err
 		if !blocked && !due.After(now) {
 			return nil
 		}
-		n.await(&n.changed, earliest(deadline, due))
+		network.await(&network.changed, earliest(deadline, due))
 	}
 }
 

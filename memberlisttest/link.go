@@ -105,37 +105,37 @@ type parcel struct {
 }
 
 // transmit drops a packet or schedules its arrival. n.mu is held.
-func (n *Network) transmit(now time.Time, p parcel) {
-	l := p.link
-	luck := l.draw()
-	f := n.topology.on(l.from, l.to)
-	to := n.live[p.to]
+func (n *Network) transmit(now time.Time, packet parcel) {
+	out := packet.link
+	luck := out.draw()
+	faults := n.topology.on(out.from, out.to)
+	to := n.live[packet.to]
 	switch {
-	case n.topology.cut(l.from, l.to):
-		l.stats.Dropped.Cut++
+	case n.topology.cut(out.from, out.to):
+		out.stats.Dropped.Cut++
 		return
 	case to == nil:
-		l.stats.Dropped.NoNode++
+		out.stats.Dropped.NoNode++
 		return
-	case luck.loss < f.Loss:
-		l.stats.Dropped.Loss++
+	case luck.loss < faults.Loss:
+		out.stats.Dropped.Loss++
 		return
-	case l.full(now, &f):
-		l.stats.Dropped.Bandwidth++
+	case out.full(now, &faults):
+		out.stats.Dropped.Bandwidth++
 		return
 	}
-	departure := l.depart(now, &f, len(p.buf))
+	departure := out.depart(now, &faults, len(packet.buf))
 	var again parcel
-	double := luck.duplicate < f.Duplicate
+	double := luck.duplicate < faults.Duplicate
 	if double {
 		// The copy needs its own bytes, because the receiver may decrypt in place.
-		l.stats.Duplicated++
-		again = p
-		again.buf = bytes.Clone(p.buf)
+		out.stats.Duplicated++
+		again = packet
+		again.buf = bytes.Clone(packet.buf)
 	}
-	to.launch(now, p, departure.Add(f.delay(luck.delay)))
+	to.launch(now, packet, departure.Add(faults.delay(luck.delay)))
 	if double {
-		to.launch(now, again, departure.Add(f.delay(luck.again)))
+		to.launch(now, again, departure.Add(faults.delay(luck.again)))
 	}
 }
 

@@ -148,9 +148,9 @@ func (c *conn) Read(b []byte) (int, error) {
 // end that has been closed are lost. Write returns an error when this end knows that the
 // other is closed.
 func (c *conn) Write(b []byte) (int, error) {
-	n := c.network
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	network := c.network
+	network.mu.Lock()
+	defer network.mu.Unlock()
 	written := 0
 	for {
 		now := time.Now()
@@ -167,7 +167,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		}
 		ofHost := c.out.window == hostWindow
 		if ofHost && c.out.lost >= hostWindow { // an endless writer must let time pass until the close arrives
-			n.await(&c.in.changed, earliest(c.writeDeadline, c.in.next()))
+			network.await(&c.in.changed, earliest(c.writeDeadline, c.in.next()))
 			continue
 		}
 		size := min(len(b)-written, maxSegment)
@@ -180,7 +180,7 @@ func (c *conn) Write(b []byte) (int, error) {
 			written += size
 			continue
 		}
-		n.await(&c.out.changed, c.writeDeadline)
+		network.await(&c.out.changed, c.writeDeadline)
 	}
 }
 

@@ -103,31 +103,31 @@ func (t *Transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, e
 	if len(b) > maxPacket {
 		return time.Time{}, t.opError("write", "udp", to, errTooLong)
 	}
-	n := t.network
-	if n.tap != nil {
-		n.mu.Lock()
-		name, known := n.names[to]
+	network := t.network
+	if network.tap != nil {
+		network.mu.Lock()
+		name, known := network.names[to]
 		closed := t.closed
-		n.mu.Unlock()
+		network.mu.Unlock()
 		if known && !closed {
-			n.tap(t.name, name, b)
+			network.tap(t.name, name, b)
 		}
 	}
 
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	network.mu.Lock()
+	defer network.mu.Unlock()
 	if t.closed {
 		return time.Time{}, t.opError("write", "udp", to, net.ErrClosed)
 	}
 	now := time.Now()
-	l := n.link(t.name, n.names[to])
+	l := network.link(t.name, network.names[to])
 	l.stats.Sent++
 	l.stats.SentBytes += uint64(len(b))
 	p := parcel{link: l, from: t.addr, to: to, buf: b}
 	switch {
-	case !n.topology.isPaused(t.name):
-		n.transmit(now, p)
-	case len(t.outbox) >= n.inbox:
+	case !network.topology.isPaused(t.name):
+		network.transmit(now, p)
+	case len(t.outbox) >= network.inbox:
 		l.stats.Dropped.Outbox++
 	default:
 		t.outbox = append(t.outbox, p)

@@ -61,12 +61,12 @@ func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryR
 		return nil, FeatureNotSupported
 	}
 	params = cmp.Or(params, new(QueryParam))
-	q := s.queryMessage(name, payload, params)
-	size := len(q.Encode())
+	query := s.queryMessage(name, payload, params)
+	size := len(query.Encode())
 	if limit := setting(s.live().QuerySizeLimit, defaults.QuerySizeLimit); size > limit {
 		return nil, &SizeError{size, limit, "query exceeds limit of %d bytes"}
 	}
-	matcher, badFilter := message.NewMatcher(q.Filters)
+	matcher, badFilter := message.NewMatcher(query.Filters)
 	if errors.Is(badFilter, message.ErrComplex) { // other bad filters are only logged, as in hashicorp/serf
 		return nil, badFilter
 	}
@@ -76,12 +76,12 @@ func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryR
 	}
 	err = memberlist.ErrShutdown
 	fx := s.decide(func(c *core.Core, now time.Time) {
-		id, ok := c.SendQuery(now, q, expected)
+		id, ok := c.SendQuery(now, query, expected)
 		if !ok {
 			err = ErrBacklog
 			return
 		}
-		r = &QueryResponse{s: s, id: id, sent: now, timeout: q.Timeout}
+		r = &QueryResponse{s: s, id: id, sent: now, timeout: query.Timeout}
 		err = nil
 		r.expect(expected, params.RequestAck)
 		s.asked[id] = r

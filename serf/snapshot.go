@@ -70,11 +70,11 @@ func (s *Serf) snapshotLoop() {
 
 // keepFlushed writes the changes of f within flushInterval, and a last time when stop is closed. While there is nothing to
 // write, the pauses between its looks at the file double up to longest.
-func keepFlushed(f *snapshot.File, longest time.Duration, stop <-chan struct{}, log *logs.Logger, metrics *meter.Meter, clocks func() message.Times) {
+func keepFlushed(file *snapshot.File, longest time.Duration, stop <-chan struct{}, log *logs.Logger, metrics *meter.Meter, clocks func() message.Times) {
 	began := time.Now()
 	pause := flushInterval
 	due := time.After(pause)
-	changed := f.Changed()
+	changed := file.Changed()
 	for last := false; !last; {
 		flushed := make(chan struct{})
 		select {
@@ -83,24 +83,24 @@ func keepFlushed(f *snapshot.File, longest time.Duration, stop <-chan struct{}, 
 			changed = nil
 			continue
 		case <-due:
-		case flushed = <-f.Requests():
+		case flushed = <-file.Requests():
 		case <-stop:
 			last = true
 		}
 		began = time.Now()
-		f.SetClocks(clocks())
-		written, err := f.Flush()
+		file.SetClocks(clocks())
+		written, err := file.Flush()
 		pause = min(2*pause, longest)
 		if err != nil || written != snapshot.Nothing {
 			pause = flushInterval
 		}
 		due = time.After(pause - time.Since(began))
-		changed = f.Changed()
+		changed = file.Changed()
 		switch {
 		case err != nil:
-			log.Write(logs.SerfSnapshotFailed, f.Path(), err)
+			log.Write(logs.SerfSnapshotFailed, file.Path(), err)
 		case written == snapshot.Reclaimed:
-			log.Write(logs.SerfSnapshotShared, f.Path())
+			log.Write(logs.SerfSnapshotShared, file.Path())
 		case written == snapshot.Appended:
 			metrics.ReportTime(meter.SerfAppend, time.Since(began))
 		case written == snapshot.Rewritten:

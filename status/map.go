@@ -96,44 +96,44 @@ const defaultWait = 3 * time.Second
 // serveMap is GET /v1/map?show=p50&by=group&depth=0&open=GROUP&since=10m&at=TIME&cells=no&fit=0&wait=3s.
 // With fit, up to that many members get rows of their own if their groups say little.
 func (s *Server) serveMap(r *http.Request) (any, error) {
-	p := httpapi.ParamsOf(r)
-	v := linkmap.View{Depth: int(p.Number("depth", 0, 4)), Open: p.Values["open"], OpenAll: p.Choice("by", "group", "member") == "member"}
-	v.Until = p.Time("at", time.Now())
-	v.From = v.Until.Add(-p.Duration("since", 10*time.Minute, maxHistory))
-	m := &Map{Until: v.Until, Show: p.Choice("show", "p50", "p90", "p99", "loss")}
-	detailed := p.Choice("cells", "no", "yes") == "yes"
-	wait := p.Duration("wait", defaultWait, maxWait)
-	fit := int(p.Number("fit", 0, linkmap.MaxPlaces))
-	if p.Err != nil {
-		return nil, p.Err
+	params := httpapi.ParamsOf(r)
+	view := linkmap.View{Depth: int(params.Number("depth", 0, 4)), Open: params.Values["open"], OpenAll: params.Choice("by", "group", "member") == "member"}
+	view.Until = params.Time("at", time.Now())
+	view.From = view.Until.Add(-params.Duration("since", 10*time.Minute, maxHistory))
+	answer := &Map{Until: view.Until, Show: params.Choice("show", "p50", "p90", "p99", "loss")}
+	detailed := params.Choice("cells", "no", "yes") == "yes"
+	wait := params.Duration("wait", defaultWait, maxWait)
+	fit := int(params.Number("fit", 0, linkmap.MaxPlaces))
+	if params.Err != nil {
+		return nil, params.Err
 	}
-	if !v.OpenAll && fit > 0 {
-		v.OpenAll = s.members.groupsSayLittle(&s.o, fit)
+	if !view.OpenAll && fit > 0 {
+		view.OpenAll = s.members.groupsSayLittle(&s.o, fit)
 	}
-	if p.Has("at") {
-		v.Failed = map[string]bool{}
-		for _, then := range s.members.asOf(v.Until) {
-			v.Failed[then.Name] = then.State == "failed"
+	if params.Has("at") {
+		view.Failed = map[string]bool{}
+		for _, then := range s.members.asOf(view.Until) {
+			view.Failed[then.Name] = then.State == "failed"
 		}
 	}
-	shown := time.Since(v.From)
-	var x *linkmap.Matrix
+	shown := time.Since(view.From)
+	var matrix *linkmap.Matrix
 	var err error
 	read := func(links *linkmap.Map, found Report) {
-		m.Report = found
-		m.Coverage = links.Coverage(time.Now(), shown) // MoreHistory tells of the older probes
-		m.History, m.MoreHistory = links.Reach(time.Now())
-		x, err = links.Matrix(v)
+		answer.Report = found
+		answer.Coverage = links.Coverage(time.Now(), shown) // MoreHistory tells of the older probes
+		answer.History, answer.MoreHistory = links.Reach(time.Now())
+		matrix, err = links.Matrix(view)
 	}
 	return s.compute(r, max(shown, leastHistory), wait, read, func(*http.Request) (any, error) {
 		if err != nil {
 			return nil, httpapi.Errorf(http.StatusBadRequest, "%v", err)
 		}
-		m.fill(x, detailed && len(x.Places) <= maxDetailed)
-		if s.o.Serf != nil && m.Show == "p50" && !p.Has("at") {
-			m.guess(s.o.Serf.GetCachedCoordinate)
+		answer.fill(matrix, detailed && len(matrix.Places) <= maxDetailed)
+		if s.o.Serf != nil && answer.Show == "p50" && !params.Has("at") {
+			answer.guess(s.o.Serf.GetCachedCoordinate)
 		}
-		return m, nil
+		return answer, nil
 	})
 }
 

@@ -38,35 +38,35 @@ func (s *Server) serveWatches(*http.Request) (any, error) {
 
 // streamWatch is POST /v1/watch?member=NAME&every=100ms&phi=8. It watches for as long as the client reads.
 func (s *Server) streamWatch(r *http.Request, out *httpapi.Sender) error {
-	p := httpapi.ParamsOf(r)
+	params := httpapi.ParamsOf(r)
 	changes := make(chan memberlist.WatchEvent)
-	conf := memberlist.WatchConfig{Interval: p.Duration("every", 0, time.Hour), Phi: p.Number("phi", 8, 300), Notify: func(e memberlist.WatchEvent) {
+	conf := memberlist.WatchConfig{Interval: params.Duration("every", 0, time.Hour), Phi: params.Number("phi", 8, 300), Notify: func(e memberlist.WatchEvent) {
 		select {
 		case changes <- e:
 		case <-r.Context().Done():
 		}
 	}}
-	if p.Err != nil {
-		return p.Err
+	if params.Err != nil {
+		return params.Err
 	}
-	w, err := s.list.Watch(p.Get("member"), conf)
+	watch, err := s.list.Watch(params.Get("member"), conf)
 	if errors.Is(err, memberlist.ErrUnknownMember) {
-		return s.whyNotWatched(p.Get("member"))
+		return s.whyNotWatched(params.Get("member"))
 	} else if err != nil {
 		return err
 	}
-	defer w.Stop()
-	for now := watched(w); out.Send(0, now) == nil; {
+	defer watch.Stop()
+	for now := watched(watch); out.Send(0, now) == nil; {
 		select {
 		case e := <-changes:
-			now = watched(w)
+			now = watched(watch)
 			now.Time = e.At
 			now.Up = e.Up
 			now.Silent = e.Silent
 			now.Phi = e.Phi
 			now.By = e.By
 		case <-time.After(100 * time.Millisecond):
-			now = watched(w)
+			now = watched(watch)
 		case <-r.Context().Done():
 			return nil
 		}

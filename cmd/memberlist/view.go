@@ -57,28 +57,28 @@ func (c *client) showView() error {
 	return cmp.Or(err, noIf(s.LeaseLeft <= 0))
 }
 
-func (c *client) printView(s viewstatus.Status) {
+func (c *client) printView(group viewstatus.Status) {
 	view := "none yet"
-	lease := "none: " + s.NoLease
+	lease := "none: " + group.NoLease
 	voters := "none known"
-	if s.Number > 0 {
-		view = fmt.Sprintf("%d of epoch %d, %s, %s", s.Number, s.Epoch, display.Count(s.Members, "member"), leaderText(s.Leader))
-	} else if s.Epoch > 0 {
-		view += fmt.Sprintf(" in epoch %d", s.Epoch)
+	if group.Number > 0 {
+		view = fmt.Sprintf("%d of epoch %d, %s, %s", group.Number, group.Epoch, display.Count(group.Members, "member"), leaderText(group.Leader))
+	} else if group.Epoch > 0 {
+		view += fmt.Sprintf(" in epoch %d", group.Epoch)
 	}
-	if s.LeaseLeft > 0 {
-		lease = human.Duration(s.LeaseLeft) + " of " + human.Duration(s.Lease) + " left"
+	if group.LeaseLeft > 0 {
+		lease = human.Duration(group.LeaseLeft) + " of " + human.Duration(group.Lease) + " left"
 	}
-	if reached := count(len(s.Voters)-len(missingVoters(s)), len(s.Voters)); s.Spare < 0 {
+	if reached := count(len(group.Voters)-len(missingVoters(group)), len(group.Voters)); group.Spare < 0 {
 		voters = reached + " in reach, which is no majority"
-	} else if len(s.Voters) > 0 {
-		voters = fmt.Sprintf("%s in reach, %d more may fail", reached, s.Spare)
+	} else if len(group.Voters) > 0 {
+		voters = fmt.Sprintf("%s in reach, %d more may fail", reached, group.Spare)
 	}
-	if s.Standby {
-		s.Role += ", on standby"
+	if group.Standby {
+		group.Role += ", on standby"
 	}
-	rows := [][]string{{"member", fmt.Sprintf("%s (%s)", human.Name(s.Name), s.Role)}, {"view", view}, {"lease", lease}, {"voters", voters}}
-	for _, v := range s.Voters {
+	rows := [][]string{{"member", fmt.Sprintf("%s (%s)", human.Name(group.Name), group.Role)}, {"view", view}, {"lease", lease}, {"voters", voters}}
+	for _, v := range group.Voters {
 		zone := noValue
 		state := isOrNot(v.InReach, "in reach")
 		if v.Zone != "" {
@@ -90,25 +90,25 @@ func (c *client) printView(s viewstatus.Status) {
 		rows = append(rows, []string{"", human.Name(v.Name), zone, state})
 	}
 	display.Table(c.out, rows)
-	if s.LeaseLeft > 0 && s.Leader == "" {
+	if group.LeaseLeft > 0 && group.Leader == "" {
 		c.say("warning: all members are on standby, so no job runs")
 	}
-	if s.Exposed != "" {
-		c.say("warning: two leaders are possible: %s", s.Exposed)
+	if group.Exposed != "" {
+		c.say("warning: two leaders are possible: %s", group.Exposed)
 	}
-	if s.StoreError != "" {
-		c.say("warning: this member cannot write its state, and does not vote: %s", s.StoreError)
+	if group.StoreError != "" {
+		c.say("warning: this member cannot write its state, and does not vote: %s", group.StoreError)
 	}
-	if s.RosterError != "" {
-		c.say("warning: the group cannot recover from a lost quorum: %s", s.RosterError)
+	if group.RosterError != "" {
+		c.say("warning: the group cannot recover from a lost quorum: %s", group.RosterError)
 	}
-	if s.Idle > 0 {
-		c.say("warning: no member runs the jobs of %s, because Own or Lead has returned here: %q", display.Count(s.Idle, "key"), s.IdleKeys)
+	if group.Idle > 0 {
+		c.say("warning: no member runs the jobs of %s, because Own or Lead has returned here: %q", display.Count(group.Idle, "key"), group.IdleKeys)
 	}
-	if s.Overdue > 0 {
-		c.say("warning: %s outlasted Drain, and may run twice: %q", display.Count(s.Overdue, "cancelled job"), s.OverdueKeys)
-	} else if s.Draining > 0 {
-		c.say("draining: %s", display.Count(s.Draining, "cancelled job"))
+	if group.Overdue > 0 {
+		c.say("warning: %s outlasted Drain, and may run twice: %q", display.Count(group.Overdue, "cancelled job"), group.OverdueKeys)
+	} else if group.Draining > 0 {
+		c.say("draining: %s", display.Count(group.Draining, "cancelled job"))
 	}
 }
 

@@ -83,7 +83,7 @@ func (h *Hub) Connect(ctx context.Context, to memberlist.Address) (net.Conn, err
 
 // connect dials and says hello. It logs and counts a refusal, but not silence or a closed port, because
 // probes report those.
-func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (conn net.Conn, a answer, err error) {
+func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (conn net.Conn, reply answer, err error) {
 	if err := h.bridge.Check(to.Addr); err != nil {
 		return nil, answer{}, err
 	}
@@ -96,12 +96,12 @@ func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (co
 	conn, err = h.dial(ctx, to.Addr, conf)
 	isOpen := err == nil || errors.Is(err, ErrHandshake)
 	if err == nil {
-		a, err = h.sayHello(ctx, conn, kind)
+		reply, err = h.sayHello(ctx, conn, kind)
 	}
 	switch {
 	case err == nil:
-		a.Seconds = min(a.Seconds, seconds(valid))
-		return conn, a, nil
+		reply.Seconds = min(reply.Seconds, seconds(valid))
+		return conn, reply, nil
 	case ctx.Err() != nil && isOpen:
 		err = fmt.Errorf("no connection to %s, which %w: %w", to.Addr, sockets.ErrAccepted, ctx.Err())
 	case ctx.Err() != nil:

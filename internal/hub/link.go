@@ -66,11 +66,11 @@ func (l *link) run() {
 	defer l.cancel()
 	defer all.end(l)
 	ctx, cancel := context.WithTimeout(l.ctx, HandshakeTimeout)
-	conn, a, err := l.hub.connect(ctx, l.to, KindPackets)
+	conn, reply, err := l.hub.connect(ctx, l.to, KindPackets)
 	cancel()
 	all.mu.Lock()
 	l.conn = conn
-	l.process = a.Process
+	l.process = reply.Process
 	l.err = err
 	retired := l.retired
 	all.mu.Unlock()
@@ -84,7 +84,7 @@ func (l *link) run() {
 	defer conn.Close()
 	defer context.AfterFunc(l.ctx, func() { conn.Close() })()
 	l.hub.Go(l.receiptLoop)
-	if l.sendLoop(time.Now().Add(time.Duration(a.Seconds)*time.Second)) == nil {
+	if l.sendLoop(time.Now().Add(time.Duration(reply.Seconds)*time.Second)) == nil {
 		l.busy.Close()
 		select {
 		case <-l.busy.Empty():

@@ -31,18 +31,18 @@ func (s *stream) say(turn swim.Turn) int {
 
 // turnArrived handles a message of a comparison, which has reached n.
 func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
-	x, in := s.deltaSync, s.deltaSync.turn
-	side := &x.dialer
+	delta, in := s.deltaSync, s.deltaSync.turn
+	side := &delta.dialer
 	from := s.to.Addr()
 	at := s.to
 	s.answered = !s.answered
 	if s.answered {
-		side = &x.listener
+		side = &delta.listener
 		from = s.opener.addr().Addr()
 		at = netip.AddrPort{}
 		if in.Sync.Kind == wire.SyncHello {
-			x.listenerLife = n.life
-		} else if x.listenerLife != n.life {
+			delta.listenerLife = n.life
+		} else if delta.listenerLife != n.life {
 			c.Net.Abort(n.i, id)
 			return
 		}

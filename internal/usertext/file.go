@@ -58,22 +58,22 @@ func ReadSecret(path string) (string, error) {
 
 // ReadBytes is [ReadFile] without [Decode].
 func ReadBytes(path string) ([]byte, error) {
-	f, err := open(path)
+	file, err := open(path)
 	if err != nil && LooksLikeKey(path) {
 		return nil, fmt.Errorf("the path looks like a key, and is not shown: %w", errors.Unwrap(err))
 	} else if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	info, err := f.Stat()
+	defer file.Close()
+	info, err := file.Stat()
 	if err != nil {
 		return nil, err
 	}
 	start := time.Now()
-	f.SetReadDeadline(start.Add(pipeTimeout)) // fails for a regular file, which needs none
+	file.SetReadDeadline(start.Add(pipeTimeout)) // fails for a regular file, which needs none
 	var data []byte
 	for {
-		more, err := io.ReadAll(io.LimitReader(f, int64(MaxSize+1-len(data))))
+		more, err := io.ReadAll(io.LimitReader(file, int64(MaxSize+1-len(data))))
 		data = append(data, more...)
 		busy := errors.Is(err, syscall.EAGAIN) // on systems where Go cannot wait for a pipe
 		switch {

@@ -205,7 +205,7 @@ func (f *Frames) open(ring *seal.Ring, header, sealed []byte) ([]byte, *seal.Rin
 
 // OpenParts decrypts a frame in version 2, whose n bytes it gets from take. It opens each part as soon as the part has
 // arrived. So the node reads one part of a non-member's frame at most, and that takes none of the places for large frames.
-func (f *Frames) OpenParts(ring *seal.Ring, n int, take func(n int) ([]byte, error)) (plain []byte, key *seal.RingKey, err error) {
+func (f *Frames) OpenParts(ring *seal.Ring, remaining int, take func(remaining int) ([]byte, error)) (plain []byte, key *seal.RingKey, err error) {
 	if seal.FIPSOnly {
 		return nil, nil, seal.ErrFIPSOnly // without a chain the answer is in version 1, to which SealPreferred falls back
 	}
@@ -213,12 +213,12 @@ func (f *Frames) OpenParts(ring *seal.Ring, n int, take func(n int) ([]byte, err
 		if f.own {
 			return nil, nil, reason.ErrOtherStream
 		}
-		if n > maxFirstFrame {
+		if remaining > maxFirstFrame {
 			return nil, nil, ErrFrameTooLarge
 		}
 		f.chain = new(chain)
 	}
-	if n <= seal.Overhead {
+	if remaining <= seal.Overhead {
 		return nil, nil, ErrFrameEmpty
 	}
 	header, err := take(seal.HeaderLen)
@@ -232,20 +232,20 @@ func (f *Frames) OpenParts(ring *seal.Ring, n int, take func(n int) ([]byte, err
 	if key == nil {
 		return nil, nil, seal.UnknownKeyError(c.last.KeyID())
 	}
-	n -= seal.HeaderLen
-	for index := uint32(0); n > 0; index++ {
-		part, err := take(min(n, seal.PartLen+seal.TagLen))
+	remaining -= seal.HeaderLen
+	for index := uint32(0); remaining > 0; index++ {
+		part, err := take(min(remaining, seal.PartLen+seal.TagLen))
 		if err != nil {
 			return nil, nil, err
 		}
-		n -= len(part)
+		remaining -= len(part)
 		if cap(plain)-len(plain) < len(part) { // Open would copy all earlier parts for each new one
-			plain = slices.Grow(plain, len(part)+min(len(plain), n))
+			plain = slices.Grow(plain, len(part)+min(len(plain), remaining))
 		}
 		open := func() (ok bool) {
 			scope.Label = f.label()
 			c.cipher.Reset(&key.Key, &c.last, scope)
-			c.cipher.SetPart(index, n == 0)
+			c.cipher.SetPart(index, remaining == 0)
 			plain, ok = c.cipher.Open(plain, part)
 			return ok
 		}

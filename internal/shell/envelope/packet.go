@@ -30,10 +30,10 @@ func (b *Buffers) ownCipher() *seal.Cipher {
 // WrapPacket makes one packet of parts, in buf, which must be empty. If buf is too small,
 // WrapPacket allocates just as much as the packet needs, because a custom transport may keep
 // it. labelled is the length of the label header.
-func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datagram) (framed []byte, labelled int, err error) {
+func (c *Codec) WrapPacket(buffers *Buffers, buf []byte, parts [][]byte, datagram *swim.Datagram) (framed []byte, labelled int, err error) {
 	out := c.settings.Outgoing()
-	checksum := d.Checksum
-	key, version2, err := out.packetKey(d)
+	checksum := datagram.Checksum
+	key, version2, err := out.packetKey(datagram)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -69,9 +69,9 @@ func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datag
 	// The receiver looks for a challenge before it decompresses.
 	if msg := buf[body:]; wire.MayShrink(msg) && !HasType(msg, wire.TypeChallenge) {
 		if algo := c.settings.Compression(); algo != "" {
-			p.compressed = c.compress(p.compressed[:0], msg, algo)
-			if len(p.compressed) < len(msg) {
-				buf = append(buf[:body], p.compressed...)
+			buffers.compressed = c.compress(buffers.compressed[:0], msg, algo)
+			if len(buffers.compressed) < len(msg) {
+				buf = append(buf[:body], buffers.compressed...)
 			}
 		}
 	}
@@ -79,8 +79,8 @@ func (c *Codec) WrapPacket(p *Buffers, buf []byte, parts [][]byte, d *swim.Datag
 		wire.PutChecksum(buf[start:])
 	}
 	if version2 {
-		h := c.Sealer.Begin(p.ownCipher(), key, &seal.Scope{Label: c.label, To: d.To.Name})
-		buf = p.cipher.Seal(append(buf[:labelled], h[:]...), buf[start:])
+		h := c.Sealer.Begin(buffers.ownCipher(), key, &seal.Scope{Label: c.label, To: datagram.To.Name})
+		buf = buffers.cipher.Seal(append(buf[:labelled], h[:]...), buf[start:])
 	} else if key != nil {
 		buf, err = key.SealOld(buf[:labelled], out.Version, buf[start:], c.label)
 	}

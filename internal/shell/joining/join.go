@@ -66,37 +66,37 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 		c.add(joinTask{position: []int{i}, arg: arg})
 	}
 	outcomes := make([]seedOutcome, len(existing))
-	for r := range c.all {
-		err := r.err
-		outcome := &outcomes[r.task.position[0]]
-		if err == nil && r.task.resolved {
-			resident := r.remote.ResidentAt(r.task.to)
-			err = j.pushPull.ValidateAndMerge(r.remote)
+	for result := range c.all {
+		err := result.err
+		outcome := &outcomes[result.task.position[0]]
+		if err == nil && result.task.resolved {
+			resident := result.remote.ResidentAt(result.task.to)
+			err = j.pushPull.ValidateAndMerge(result.remote)
 			if err == nil {
-				within = j.inbox.TellJoined(ctx, within, r.remote.UserState())
+				within = j.inbox.TellJoined(ctx, within, result.remote.UserState())
 				joined++
-				j.report.Seeds.Tried(r.task.to.Addr, nil)
+				j.report.Seeds.Tried(result.task.to.Addr, nil)
 				outcome.residents = append(outcome.residents, resident)
 				// Programs expect that Join counts this node's own address. But that address has brought no member.
-				if r.task.to.Addr != driver.NodeEndpoint(j.inbox.Self()).Addr {
+				if result.task.to.Addr != driver.NodeEndpoint(j.inbox.Self()).Addr {
 					outcome.answered = true
 					release()
 				}
 			}
 		}
 		if err != nil {
-			c.fail(r.task, err)
+			c.fail(result.task, err)
 			if errors.Is(err, reason.ErrMergeRejected) {
 				outcome.refused = true
 			} else {
 				outcome.failed = true
 			}
-			down := r.task.resolved && sockets.FoundNobody(err)
+			down := result.task.resolved && sockets.FoundNobody(err)
 			if down && c.lookups.running > 0 { // the retries do not wait for other names
-				j.rememberSeeds([]string{r.task.arg}, []seedOutcome{*outcome})
+				j.rememberSeeds([]string{result.task.arg}, []seedOutcome{*outcome})
 			}
 		}
-		c.addAddresses(r.task, r.found)
+		c.addAddresses(result.task, result.found)
 	}
 	j.rememberSeeds(existing, outcomes)
 	slices.SortFunc(c.failures, func(a, b joinFailure) int { return slices.Compare(a.order, b.order) })

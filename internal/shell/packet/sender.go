@@ -117,42 +117,42 @@ func (s *Sender) Post(d *swim.Datagram, msgs ...[]byte) error {
 // sendDatagram sends a packet that a step asks for. If the packet has room, sendDatagram
 // asks the Delegate for broadcasts to fill it. p must be empty, and is empty afterwards.
 // watch times the Delegate. direct says that the caller may wait for the transport.
-func (s *Sender) sendDatagram(p *packetBuffers, d *swim.Datagram, msgs [][]byte, watch *stopwatch, direct bool) error {
-	wouldOnlyRepeat := d.Optional && p.repeats
-	if p.underHalfFull && (d.OnlyIfHalfFull || wouldOnlyRepeat) {
+func (s *Sender) sendDatagram(buffers *packetBuffers, datagram *swim.Datagram, msgs [][]byte, watch *stopwatch, direct bool) error {
+	wouldOnlyRepeat := datagram.Optional && buffers.repeats
+	if buffers.underHalfFull && (datagram.OnlyIfHalfFull || wouldOnlyRepeat) {
 		return nil // the broadcasts wait for pings, acks and later rounds
 	}
-	p.underHalfFull, p.repeats = false, false
-	canFill := d.Room > UserOverhead && s.program.HasBroadcasts()
-	asksDelegate := canFill && (direct || d.ForwardQueue != 0 || s.goesOutNow(d))
+	buffers.underHalfFull, buffers.repeats = false, false
+	canFill := datagram.Room > UserOverhead && s.program.HasBroadcasts()
+	asksDelegate := canFill && (direct || datagram.ForwardQueue != 0 || s.goesOutNow(datagram))
 	if !asksDelegate {
-		return s.sendParts(p, d, msgs, direct)
+		return s.sendParts(buffers, datagram, msgs, direct)
 	}
-	defer p.reset()
-	p.parts = append(p.parts, msgs...)
-	s.fill(p, d, watch)
-	err := s.sendParts(p, d, p.parts, direct)
+	defer buffers.reset()
+	buffers.parts = append(buffers.parts, msgs...)
+	s.fill(buffers, datagram, watch)
+	err := s.sendParts(buffers, datagram, buffers.parts, direct)
 	// User messages for which the first packet has no room go into further packets. A
 	// packet that is too long may be lost, and with it the ping or ack.
-	for len(p.rest) > 0 {
+	for len(buffers.rest) > 0 {
 		// A message that is longer than a packet, or than a part may be, goes alone.
 		n := 0
 		left := s.settings.Room()
-		for n < len(p.rest) && n < wire.MaxCompoundParts {
-			size := len(p.rest[n]) + wire.CompoundPartLen
-			tooLongForPart := len(p.rest[n]) > wire.MaxPartLen || len(p.rest[0]) > wire.MaxPartLen
+		for n < len(buffers.rest) && n < wire.MaxCompoundParts {
+			size := len(buffers.rest[n]) + wire.CompoundPartLen
+			tooLongForPart := len(buffers.rest[n]) > wire.MaxPartLen || len(buffers.rest[0]) > wire.MaxPartLen
 			if n > 0 && (size > left || tooLongForPart) {
 				break
 			}
 			left -= size
 			n++
 		}
-		rest := *d
+		rest := *datagram
 		rest.Seq, rest.Gossip = 0, true // no ping or ack waits behind it
-		if restErr := s.sendParts(p, &rest, p.rest[:n], direct); err == nil && d.Seq == 0 {
+		if restErr := s.sendParts(buffers, &rest, buffers.rest[:n], direct); err == nil && datagram.Seq == 0 {
 			err = restErr
 		}
-		p.rest = p.rest[n:]
+		buffers.rest = buffers.rest[n:]
 	}
 	return err
 }

@@ -29,7 +29,7 @@ import (
 
 // DialComparison is dialTables for a swim.Dial with Compare.
 func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
-	var x core.DeltaSync
+	var delta core.DeltaSync
 	var digest []byte
 	hello := func() envelope.Message {
 		var user []byte
@@ -39,16 +39,16 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 				user = e.program.LocalState(false)
 			}
 		}
-		turn := driver.Get(e.driver, func(s *core.Core) swim.Turn { return s.Reconciler().Hello(&x) })
+		turn := driver.Get(e.driver, func(s *core.Core) swim.Turn { return s.Reconciler().Hello(&delta) })
 		turn.Sync.User, turn.Sync.Digest = d.User, digest
 		return e.turnMessage(&tableState{cluster: turn.Cluster, user: user}, &turn.Sync)
 	}
-	remote, err := e.askState(e.life.Context(), d.To, hello, func(c *stream.Conn, answer *Remote) error { return e.converse(c, &x, answer) })
+	remote, err := e.askState(e.life.Context(), d.To, hello, func(c *stream.Conn, answer *Remote) error { return e.converse(c, &delta, answer) })
 	endedAfterAnswer := remote != nil && errors.Is(err, io.EOF)
 	if endedAfterAnswer && e.streams.AreCustom() {
 		// The streams of some custom transports end after the first answer. Whole tables need no more.
 		// On a NetTransport the other node has given up, and a whole table would add to its load.
-		x.Ended = swim.TooDifferent
+		delta.Ended = swim.TooDifferent
 		err = nil
 	}
 	if err != nil {
@@ -57,16 +57,16 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 		}
 		return nil, err
 	}
-	e.driver.Step(func(s *core.Core, _ time.Time) { s.Reconciler().DeltaSyncEnded(&x) })
-	if x.Ended == swim.Settled {
-		e.report.Meter.Report(meter.SyncDifferences, x.Differences)
+	e.driver.Step(func(s *core.Core, _ time.Time) { s.Reconciler().DeltaSyncEnded(&delta) })
+	if delta.Ended == swim.Settled {
+		e.report.Meter.Report(meter.SyncDifferences, delta.Differences)
 	} else {
 		e.report.Meter.Report(meter.SyncWhole, 1)
 	}
 	switch {
-	case x.Ended == swim.TooDifferent, x.Ended == swim.WholeTable && digest != nil: // v0.7.0 cannot ask for the state
+	case delta.Ended == swim.TooDifferent, delta.Ended == swim.WholeTable && digest != nil: // v0.7.0 cannot ask for the state
 		return e.dialTables(d)
-	case x.Ended == swim.WholeTable:
+	case delta.Ended == swim.WholeTable:
 		if err := e.ValidateAndMerge(remote); err != nil {
 			return nil, err
 		}
@@ -78,14 +78,14 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 }
 
 // converse is the dialer's side after the hello. first is the answer to the hello.
-func (e *Exchanger) converse(c *stream.Conn, x *core.DeltaSync, first *Remote) error {
+func (e *Exchanger) converse(c *stream.Conn, delta *core.DeltaSync, first *Remote) error {
 	if first.sync == nil {
-		e.driver.Read(func(s *core.Core) { s.Reconciler().AnsweredWithTable(x, first.count()) })
+		e.driver.Read(func(s *core.Core) { s.Reconciler().AnsweredWithTable(delta, first.count()) })
 		return nil
 	}
 	deadline := time.Now().Add(e.streams.Timeout())
 	for in := first; ; {
-		out, sync, err := e.respond(x, in)
+		out, sync, err := e.respond(delta, in)
 		if err != nil {
 			return err
 		}
@@ -116,11 +116,11 @@ func (e *Exchanger) converse(c *stream.Conn, x *core.DeltaSync, first *Remote) e
 
 // serveDeltaSync is the listener's side. For notifyUser see Dial.
 func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser func(), err error) {
-	var x core.DeltaSync
+	var delta core.DeltaSync
 	user, in := hello.user, hello
 	for {
 		in.host = hello.host
-		goesOn, err := e.answerTurn(c, &x, in)
+		goesOn, err := e.answerTurn(c, &delta, in)
 		if err != nil {
 			return nil, err
 		}
@@ -142,7 +142,7 @@ func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser fu
 			user = in.user
 		}
 	}
-	if x.Ended != swim.Settled || !hello.sync.User {
+	if delta.Ended != swim.Settled || !hello.sync.User {
 		return nil, nil
 	}
 	return e.inbox.UserState(user, false), nil
@@ -150,19 +150,19 @@ func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser fu
 
 // answerTurn answers one message of the dialer, and reports whether another one may follow. It holds a place
 // for push/pulls only during this turn, because silent dialers would otherwise use the places up.
-func (e *Exchanger) answerTurn(c *stream.Conn, x *core.DeltaSync, in *Remote) (goesOn bool, err error) {
+func (e *Exchanger) answerTurn(c *stream.Conn, delta *core.DeltaSync, in *Remote) (goesOn bool, err error) {
 	leave, err := c.TakePushPullPlace()
 	if err != nil {
 		return false, err
 	}
 	defer leave()
-	out, sync, err := e.respond(x, in)
+	out, sync, err := e.respond(delta, in)
 	if err != nil {
 		c.AnswerError(err)
 		return false, err
 	}
 	if hello := in.sync; hello.Kind == wire.SyncHello {
-		carriesState := hello.User && x.Ended != swim.TooDifferent // or whole tables will bring it
+		carriesState := hello.User && delta.Ended != swim.TooDifferent // or whole tables will bring it
 		hasDigest := len(hello.Digest) > 0
 		if carriesState && (!hasDigest || !bytes.Equal(hello.Digest, e.program.StateDigest())) {
 			out.user = e.program.LocalState(false)
@@ -177,7 +177,7 @@ func (e *Exchanger) answerTurn(c *stream.Conn, x *core.DeltaSync, in *Remote) (g
 		c.Stream().Close()
 		e.Merge(in)
 	}
-	return x.Ended == swim.Unfinished || sync.User, nil
+	return delta.Ended == swim.Unfinished || sync.User, nil
 }
 
 // readTurn reads a message after the first two. kind is its type.
@@ -193,7 +193,7 @@ func (e *Exchanger) readTurn(c *stream.Conn, kind wire.Type) (*Remote, error) {
 }
 
 // respond gives a message to the protocol, and returns the next one of this side.
-func (e *Exchanger) respond(x *core.DeltaSync, in *Remote) (*tableState, *wire.Sync, error) {
+func (e *Exchanger) respond(delta *core.DeltaSync, in *Remote) (*tableState, *wire.Sync, error) {
 	if kind := in.sync.Kind; in.count() > 0 && kind != wire.SyncGive && kind != wire.SyncLast {
 		return nil, nil, wire.ErrSync
 	}
@@ -201,7 +201,7 @@ func (e *Exchanger) respond(x *core.DeltaSync, in *Remote) (*tableState, *wire.S
 	var out *tableState
 	var err error
 	e.driver.Step(func(s *core.Core, now time.Time) {
-		turn, err = s.Reconciler().Respond(x, in.sync, in.cluster)
+		turn, err = s.Reconciler().Respond(delta, in.sync, in.cluster)
 		s.MarkStale(now, turn.Entries)
 		in.partial, in.cluster = true, nil // Respond has decided about the ids
 		out = &tableState{records: turn.Entries, cluster: turn.Cluster}

@@ -111,24 +111,24 @@ func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 // It returns false if m is to be declared dead without a final probe.
 func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 	sp := detailsOf(m).suspicion
-	if l := sp.finalProbe; l != nil {
-		if !l.streamAt.IsZero() { // the verdict has come for which the final probe has waited
-			c.timers.Set(now, &sp.timer, l.began.Add(l.timeout))
-		} else if l.stream == 0 && l.timer.Scheduled() { // a verdict has come, which may let the stream begin sooner
-			c.timers.Set(now, &l.timer, l.began.Add(l.streamAfter(c)))
+	if final := sp.finalProbe; final != nil {
+		if !final.streamAt.IsZero() { // the verdict has come for which the final probe has waited
+			c.timers.Set(now, &sp.timer, final.began.Add(final.timeout))
+		} else if final.stream == 0 && final.timer.Scheduled() { // a verdict has come, which may let the stream begin sooner
+			c.timers.Set(now, &final.timer, final.began.Add(final.streamAfter(c)))
 		}
 		return true
 	}
 	if !sp.allowsFinalProbe(&c.p) {
 		return false
 	}
-	l := new(finalProbe)
-	sp.finalProbe = l
-	l.start(c, now, m, l, sp.declaredDead && len(sp.witnesses) > 0)
-	end := now.Add(l.timeout)
+	final := new(finalProbe)
+	sp.finalProbe = final
+	final.start(c, now, m, final, sp.declaredDead && len(sp.witnesses) > 0)
+	end := now.Add(final.timeout)
 	wait := c.streamWait(now, m)
 	if wait > 0 {
-		l.streamAt = now.Add(l.timeout/2 + wait)
+		final.streamAt = now.Add(final.timeout/2 + wait)
 	}
 	if sp.declaredDead {
 		editHistory(m).finalProbeAt = now
@@ -138,7 +138,7 @@ func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 	}
 	c.note(now, m, swim.Evidence{Kind: swim.EvidenceLastLook, D: end.Sub(now)})
 	c.timers.Set(now, &sp.timer, end)
-	c.timers.Set(now, &l.timer, now.Add(l.streamAfter(c)))
+	c.timers.Set(now, &final.timer, now.Add(final.streamAfter(c)))
 	return true
 }
 

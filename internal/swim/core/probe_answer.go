@@ -13,40 +13,40 @@ import (
 const gotHidden = "hidden"
 
 // handlePing answers a ping. from is where the packet came from.
-func (c *Core) handlePing(now time.Time, from *swim.Endpoint, m *wire.Ping, ackPayload []byte) {
-	if len(m.Node) > 0 && string(m.Node) != c.p.Name {
-		c.trace(swim.TraceEvent{Kind: swim.TraceOtherNode, Node: string(m.Node[:min(len(m.Node), swim.MaxNameLen)]), From: from.String()})
+func (c *Core) handlePing(now time.Time, from *swim.Endpoint, ping *wire.Ping, ackPayload []byte) {
+	if len(ping.Node) > 0 && string(ping.Node) != c.p.Name {
+		c.trace(swim.TraceEvent{Kind: swim.TraceOtherNode, Node: string(ping.Node[:min(len(ping.Node), swim.MaxNameLen)]), From: from.String()})
 		return
 	}
-	if len(m.Loss) > 0 {
-		c.handleLossReport(now, from, m)
-		if m.SeqNo == 0 {
+	if len(ping.Loss) > 0 {
+		c.handleLossReport(now, from, ping)
+		if ping.SeqNo == 0 {
 			return // the ping only carries the report
 		}
 	}
-	if len(m.Want) > 0 {
-		c.handleLogRequest(now, from, m)
+	if len(ping.Want) > 0 {
+		c.handleLogRequest(now, from, ping)
 		return
 	}
-	if m.Ask && c.p.Identity.On {
-		c.answerRecordQuery(from, m)
+	if ping.Ask && c.p.Identity.On {
+		c.answerRecordQuery(from, ping)
 		return
 	}
-	listed := c.table.Find(m.SourceNode)
-	ack := c.encodeAck(now, listed, m, ackPayload)
+	listed := c.table.Find(ping.SourceNode)
+	ack := c.encodeAck(now, listed, ping, ackPayload)
 	d := c.fx.Emit(ack)
 	if c.unheard > 0 {
-		c.heardFrom(now, from, m.SourceNode)
+		c.heardFrom(now, from, ping.SourceNode)
 	}
-	member := replyToListed(listed, &d.To, from, m.SourceAddr, m.SourcePort, m.SourceNode)
+	member := replyToListed(listed, &d.To, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
 	if member == nil {
 		return
 	}
 	d.Checksum = member.Record().ReadsChecksum()
 	c.gate.NoteHost(now, from, d.To.Addr)
 	c.pingedByMember(now)
-	if !m.Bare { // otherwise it is no probe, and would displace probes in the log
-		c.logPing(now, member, m.SeqNo)
+	if !ping.Bare { // otherwise it is no probe, and would displace probes in the log
+		c.logPing(now, member, ping.SeqNo)
 	}
 	c.signOfLife(now, member)
 	c.tellWithAck(now, member)

@@ -23,26 +23,26 @@ type relay struct {
 
 // handleIndirectPing pings a target on behalf of another node. One of the two must be in
 // the table, so that non-members cannot use this node to reach non-members.
-func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, m *wire.IndirectPing) {
+func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, req *wire.IndirectPing) {
 	var to swim.Endpoint
-	member := c.replyTo(&to, from, m.SourceAddr, m.SourcePort, m.SourceNode)
-	target := swim.Endpoint{Addr: swim.AddrPort(m.Target, c.p.PortOf(m.Port))}
-	known := c.table.Find(m.Node)
+	member := c.replyTo(&to, from, req.SourceAddr, req.SourcePort, req.SourceNode)
+	target := swim.Endpoint{Addr: swim.AddrPort(req.Target, c.p.PortOf(req.Port))}
+	known := c.table.Find(req.Node)
 	there := known != nil && known.Addr() == target.Addr
 	switch {
 	case there:
 		target.Name = known.Name()
-	case member == nil || !target.Addr.IsValid() || len(m.Node) > swim.MaxNameLen:
+	case member == nil || !target.Addr.IsValid() || len(req.Node) > swim.MaxNameLen:
 		c.dropped(reason.UnknownParties)
 		return
 	default:
-		target.Name = string(m.Node)
+		target.Name = string(req.Node)
 	}
 	if c.pings.relaying >= maxRelays {
 		c.dropped(reason.TooManyRelays)
 		return
 	}
-	r := &relay{theirSeq: m.SeqNo, to: to, gossip: c.mayTell(now, member), nack: m.Nack, expiry: now.Add(c.p.ProbeTimeout)}
+	r := &relay{theirSeq: req.SeqNo, to: to, gossip: c.mayTell(now, member), nack: req.Nack, expiry: now.Add(c.p.ProbeTimeout)}
 	if there {
 		r.expiry = swim.MaxTime(r.expiry, now.Add(c.indirectWait(known)))
 	}

@@ -125,15 +125,15 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	}
 
 	// The new record, and what it means for users.
-	n := old.WithAddr(a.Addr)
-	n.State = swim.Alive
-	n.Port = port
-	n.Flags = flags
+	record := old.WithAddr(a.Addr)
+	record.State = swim.Alive
+	record.Port = port
+	record.Flags = flags
 	if metaChanged {
-		n.Meta = slices.Clone(a.Meta)
+		record.Meta = slices.Clone(a.Meta)
 	}
-	n.SetVersions(a.Vsn)
-	moved := n.AddrPort() != old.AddrPort()
+	record.SetVersions(a.Vsn)
+	moved := record.AddrPort() != old.AddrPort()
 	if moved {
 		c.gate.AddressAdded()
 	}
@@ -147,19 +147,19 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 
 	// The other parts learn of the change while the table still has the old record.
 	if kind == swim.NoticeJoin {
-		c.heal.Joined(now, n.Name)
-		c.loss.Joins(now, m, n.AddrPort(), c.merge.running)
+		c.heal.Joined(now, record.Name)
+		c.loss.Joins(now, m, record.AddrPort(), c.merge.running)
 		c.setLossTimer(now)
 		c.hideIfUnproven(now, m)
 	}
 	if moved || m.Gone() { // another process, or another path to it
-		c.forgetPath(now, m, n, returned)
+		c.forgetPath(now, m, record, returned)
 	}
 	if !detailsOf(m).unheard { // otherwise the update may be forged: see healRound
-		c.heal.Found(n.Name)
+		c.heal.Found(record.Name)
 	}
 
-	c.table.Set(m, n, now)
+	c.table.Set(m, record, now)
 	c.queueChangedRecord(now, m, old, kind, metaChanged)
 	if moved && was != nil {
 		// Many programs ignore updates, because in hashicorp/memberlist an address changes only between a leave and a join.

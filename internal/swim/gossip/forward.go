@@ -64,38 +64,38 @@ func ForwardDistance(i, members int) int {
 // ForwardPacket counts a packet of lane i, which leads to m, if one may be sent now. seq is the number of the ping with which it
 // must begin, or 0. A packet that is not full waits half an interval for more broadcasts. A lane that has stopped tries
 // one packet after silentTimeouts.
-func (p *Pacer) ForwardPacket(now time.Time, i int, m *table.Member, rng *rand.Rand) (seq uint32, ok bool) {
+func (p *Pacer) ForwardPacket(now time.Time, i int, target *table.Member, rng *rand.Rand) (seq uint32, ok bool) {
 	if p.forwardQueues == nil {
 		p.forwardQueues = new([transmit.ForwardQueues]forwardQueue)
 	}
-	l := &p.forwardQueues[i]
+	queue := &p.forwardQueues[i]
 	bytes := &p.backlog.ForwardBytes[i]
 	interval := p.params.GossipInterval
-	pause := now.Sub(l.lastSent)
+	pause := now.Sub(queue.lastSent)
 	silent := pause >= silentTimeouts*p.params.ProbeTimeout
 	switch {
-	case l.to != m:
-		*l = forwardQueue{to: m, window: firstWindow, quickest: p.params.ProbeTimeout / 2}
-	case silent && l.sent-l.acked >= l.window:
-		*l = forwardQueue{to: m, window: 1, quickest: l.quickest, timely: l.timely}
+	case queue.to != target:
+		*queue = forwardQueue{to: target, window: firstWindow, quickest: p.params.ProbeTimeout / 2}
+	case silent && queue.sent-queue.acked >= queue.window:
+		*queue = forwardQueue{to: target, window: 1, quickest: queue.quickest, timely: queue.timely}
 	case silent:
-		*l = forwardQueue{to: m, window: min(l.window, firstWindow), quickest: l.quickest, timely: l.timely}
-	case m.State() != swim.Alive:
-		l.window = min(l.window, 1)
+		*queue = forwardQueue{to: target, window: min(queue.window, firstWindow), quickest: queue.quickest, timely: queue.timely}
+	case target.State() != swim.Alive:
+		queue.window = min(queue.window, 1)
 	}
 	full := *bytes >= p.params.PacketRoom
 	waitedEnough := *bytes > 0 && pause >= interval/2
 	due := full || waitedEnough
-	if !due || l.sent-l.acked >= l.window || !l.pace.Take(now, interval/time.Duration(l.window), interval/ForwardTicks) {
+	if !due || queue.sent-queue.acked >= queue.window || !queue.pace.Take(now, interval/time.Duration(queue.window), interval/ForwardTicks) {
 		return 0, false
 	}
 	*bytes -= p.params.PacketRoom
-	l.sent++
-	l.lastSent = now
-	if i == transmit.Ring || l.sent-l.pinged >= l.window/pingsInWindow {
+	queue.sent++
+	queue.lastSent = now
+	if i == transmit.Ring || queue.sent-queue.pinged >= queue.window/pingsInWindow {
 		seq = rng.Uint32() | 1
-		l.pinged = l.sent
-		l.pings = append(l.pings, forwardPing{seq, l.sent, now})
+		queue.pinged = queue.sent
+		queue.pings = append(queue.pings, forwardPing{seq, queue.sent, now})
 	}
 	return seq, true
 }

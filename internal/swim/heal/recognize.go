@@ -34,39 +34,39 @@ import (
 //
 // An attacker with the key who reaches both sides of a partition can answer in the names of the
 // lost members, at its own address. The sides may then stay apart until the program calls Join.
-func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, s *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {
-	if kind == swim.DialSeed && s.HasLeft() {
+func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, peer *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {
+	if kind == swim.DialSeed && peer.HasLeft() {
 		return false, false // its process has not ended yet
 	}
-	ids := swim.ReceivedIDs(s.Cluster)
-	l := h.named(to.Name)
-	hasFormerID := l != nil && l.cluster.Intersects(ids)
+	ids := swim.ReceivedIDs(peer.Cluster)
+	lostMember := h.named(to.Name)
+	hasFormerID := lostMember != nil && lostMember.cluster.Intersects(ids)
 	if cluster.Intersects(ids) || hasFormerID {
 		return true, false
 	}
 
-	seeds := h.seedsAt(kind, to, s.At.Addr)
-	if kind != swim.DialPushPull && isFormerResident(s, seeds) {
+	seeds := h.seedsAt(kind, to, peer.At.Addr)
+	if kind != swim.DialPushPull && isFormerResident(peer, seeds) {
 		return true, false
 	}
 
-	alone := s.Members == 1
-	stillAlone := l != nil && l.alone && now.Sub(l.since) <= stillAloneIntervals*h.p.ProbeInterval
+	alone := peer.Members == 1
+	stillAlone := lostMember != nil && lostMember.alone && now.Sub(lostMember.since) <= stillAloneIntervals*h.p.ProbeInterval
 	mayHaveRestarted := alone && (len(seeds) > 0 || stillAlone) // then it has a new cluster id
 	namesSuffice := len(ids) == 0 || mayHaveRestarted
-	if namesSuffice && h.listsKnownMember(to, s, alone) {
+	if namesSuffice && h.listsKnownMember(to, peer, alone) {
 		return true, false
 	}
 
 	if kind == swim.DialPushPull {
 		return false, false // this node was not looking for a lost member there: see package admit
 	}
-	justCrashed := l != nil && l.crashed && now.Sub(l.since) <= restartIntervals*h.p.ProbeInterval
+	justCrashed := lostMember != nil && lostMember.crashed && now.Sub(lostMember.since) <= restartIntervals*h.p.ProbeInterval
 	if alone && justCrashed {
-		l.alone = true // the next attempt decides
+		lostMember.alone = true // the next attempt decides
 		return false, false
 	}
-	return false, h.foundNonMember(to, s, seeds)
+	return false, h.foundNonMember(to, peer, seeds)
 }
 
 // isFormerResident reports whether the seen node has the name of a resident of these seeds.

@@ -78,40 +78,40 @@ func (r *Reconciler) AnsweredWithTable(x *DeltaSync, entries int) {
 // Respond handles a message of the other side, and returns the next turn of this one. cluster is
 // from the header of the message. Respond overwrites in.Symbols. The caller merges the states
 // of a give or a last afterwards, with Origin.Partial. The only error is wire.ErrSync.
-func (r *Reconciler) Respond(x *DeltaSync, in *wire.Sync, cluster []byte) (out swim.Turn, err error) {
-	if !x.expects(in) {
+func (r *Reconciler) Respond(exchange *DeltaSync, in *wire.Sync, cluster []byte) (out swim.Turn, err error) {
+	if !exchange.expects(in) {
 		return out, wire.ErrSync
 	}
 	switch in.Kind {
 	case wire.SyncHello:
-		out = r.answerHello(x, in, cluster)
+		out = r.answerHello(exchange, in, cluster)
 	case wire.SyncEqual:
 		r.MergeClusterIDs(cluster, r.table.Len())
 		if in.User {
 			out.Sync.Kind = wire.SyncGive
 		} else {
-			x.Ended = swim.Settled
+			exchange.Ended = swim.Settled
 		}
 	case wire.SyncSymbols:
 		if r.cluster.Intersects(swim.ReceivedIDs(cluster)) {
 			r.MergeClusterIDs(cluster, r.table.Len())
 		}
-		out = r.findDifference(x, in)
+		out = r.findDifference(exchange, in)
 	case wire.SyncMore:
 		ask := int(in.Ask)
-		x.mores++
-		if x.mores > maxMores || !x.maySend(ask) {
+		exchange.mores++
+		if exchange.mores > maxMores || !exchange.maySend(ask) {
 			return out, wire.ErrSync
 		}
-		out = r.symbolsTurn(x, ask)
+		out = r.symbolsTurn(exchange, ask)
 	case wire.SyncGive:
-		x.Ended = swim.Settled
-		x.Differences = len(in.Ranks)
+		exchange.Ended = swim.Settled
+		exchange.Differences = len(in.Ranks)
 		out = swim.Turn{Sync: wire.Sync{Kind: wire.SyncLast}, Entries: r.entriesAt(in.Ranks)}
 	case wire.SyncLast:
-		x.Ended = swim.Settled
+		exchange.Ended = swim.Settled
 	}
-	x.said = out.Sync.Kind
+	exchange.said = out.Sync.Kind
 	return out, nil
 }
 

@@ -52,37 +52,37 @@ const (
 
 // queueEvent passes on a user event.
 func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
-	f := &c.gossip.flood
-	q := &c.gossip.events
-	b := c.enqueue(q, msg)
+	flood := &c.gossip.flood
+	events := &c.gossip.events
+	b := c.enqueue(events, msg)
 	if c.nobodyListens() {
 		return b
 	}
 	cost := c.packetShare(msg)
 	most := floodAfter * c.p.GossipInterval
-	if n := f.waiting(now); n == 0 {
-		f.leaves = append(f.leaves, now.Add(cost/statedPackets))
+	if n := flood.waiting(now); n == 0 {
+		flood.leaves = append(flood.leaves, now.Add(cost/statedPackets))
 	} else if n < c.queueDepth() {
-		f.leaves = append(f.leaves, f.leaves[n-1].Add(cost/statedPackets))
+		flood.leaves = append(flood.leaves, flood.leaves[n-1].Add(cost/statedPackets))
 	}
-	f.forgetOnset(now)
-	f.paid = extend(f.paid, now, cost*time.Duration(c.transmitLimit(q))/time.Duration(c.p.GossipNodes), most)
+	flood.forgetOnset(now)
+	flood.paid = extend(flood.paid, now, cost*time.Duration(c.transmitLimit(events))/time.Duration(c.p.GossipNodes), most)
 	switch {
-	case now.Before(f.ends):
-		f.ends = f.paid
+	case now.Before(flood.ends):
+		flood.ends = flood.paid
 		c.addToForwardQueues(b)
-	case f.paid.Sub(now) == most:
-		f.ends = f.paid
-		f.roundsRest = now.Add(restIntervals * c.p.GossipInterval)
-		queued := slices.SortedFunc(slices.Values(q.All()), func(a, b *broadcast) int { return cmp.Compare(a.ID(), b.ID()) })
-		for _, b := range append(f.onset, queued...) {
+	case flood.paid.Sub(now) == most:
+		flood.ends = flood.paid
+		flood.roundsRest = now.Add(restIntervals * c.p.GossipInterval)
+		queued := slices.SortedFunc(slices.Values(events.All()), func(a, b *broadcast) int { return cmp.Compare(a.ID(), b.ID()) })
+		for _, b := range append(flood.onset, queued...) {
 			c.addToForwardQueues(b)
 		}
-		f.onset = nil
+		flood.onset = nil
 	default:
-		f.onset = append(f.onset[max(0, len(f.onset)+1-maxOnset):], b)
+		flood.onset = append(flood.onset[max(0, len(flood.onset)+1-maxOnset):], b)
 		// A node that is cut off sees few events, but the flood may go on, and the rounds would reach nobody.
-		if sent, ok := f.ring.oldest(); ok && now.Sub(sent) > c.p.GossipInterval && now.Sub(f.ends) < sweepInterval {
+		if sent, ok := flood.ring.oldest(); ok && now.Sub(sent) > c.p.GossipInterval && now.Sub(flood.ends) < sweepInterval {
 			c.addToForwardQueues(b)
 		}
 	}

@@ -54,15 +54,15 @@ type Damage struct {
 // Open reads or creates a snapshot. It tries to keep a copy of a damaged file. If that fails and
 // the file names no living member, Flush overwrites it only after it has made the copy.
 func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damage, err error) {
-	f := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
-	f.changed = make(chan struct{}, 1)
-	f.requests = make(chan chan struct{})
+	file := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
+	file.changed = make(chan struct{}, 1)
+	file.requests = make(chan chan struct{})
 	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
 	if safefile.IsDiskFault(err) { // Flush reports that, until the disk works again
-		f.unwritable = true
+		file.unwritable = true
 		in, err = os.Open(path)
 		if errors.Is(err, os.ErrNotExist) {
-			return f, bad, nil
+			return file, bad, nil
 		}
 	}
 	if err != nil {
@@ -76,16 +76,16 @@ func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damag
 	if limit := max(safefile.MaxSnapshot, 2*int64(min(compactAt, 1<<29))); info.Size() > limit {
 		return nil, bad, fmt.Errorf("failed to read snapshot: %s is larger than %d bytes; check the path, or delete the file", path, limit)
 	}
-	bad.Lines, err = f.read(in, info.Size())
+	bad.Lines, err = file.read(in, info.Size())
 	if err != nil {
 		return nil, bad, fmt.Errorf("failed to read snapshot: %w", err)
 	}
 	if bad.Lines > 0 { // the path may name another program's file
-		bad.CopyErr = f.keepCopy()
-		f.needsCopy = bad.CopyErr != nil && len(f.state.Alive) == 0
-		f.rewrite = true
+		bad.CopyErr = file.keepCopy()
+		file.needsCopy = bad.CopyErr != nil && len(file.state.Alive) == 0
+		file.rewrite = true
 	}
-	return f, bad, nil
+	return file, bad, nil
 }
 
 // keepCopy copies the file to one with the suffix .bad, unless it has been deleted.

@@ -104,14 +104,14 @@ type ForgetRequest struct {
 	DryRun bool   `json:"dry_run"`
 }
 
-func (a *Agent) serveForget(ctx context.Context, r ForgetRequest) (_ any, err error) {
-	name := human.Name(r.Member)
-	switch member, known := a.server.Member(r.Member); {
-	case r.Member == "" || r.Member == a.o.Config.Name:
+func (a *Agent) serveForget(ctx context.Context, request ForgetRequest) (_ any, err error) {
+	name := human.Name(request.Member)
+	switch member, known := a.server.Member(request.Member); {
+	case request.Member == "" || request.Member == a.o.Config.Name:
 		return nil, badRequest(errors.New("name another member; to stop this one, use leave"))
-	case r.Force:
+	case request.Force:
 	case !known:
-		if err := a.checkLost(ctx, r.Member); err != nil {
+		if err := a.checkLost(ctx, request.Member); err != nil {
 			return nil, err
 		}
 	default:
@@ -123,23 +123,23 @@ func (a *Agent) serveForget(ctx context.Context, r ForgetRequest) (_ any, err er
 		}
 	}
 	switch {
-	case r.DryRun || ctx.Err() != nil:
+	case request.DryRun || ctx.Err() != nil:
 		return Done{name + " would be forgotten"}, ctx.Err()
 	case a.o.plain:
-		if _, listed := a.list.Member(r.Member); listed {
+		if _, listed := a.list.Member(request.Member); listed {
 			return Done{name + " is still listed, and with -plain only a failed member can be forgotten; repeat this when it has failed"}, nil
 		}
-		a.list.Forget(r.Member)
-		a.server.Forget(r.Member, r.Prune)
+		a.list.Forget(request.Member)
+		a.server.Forget(request.Member, request.Prune)
 		return Done{name + " is forgotten by this member only, because it runs with -plain; repeat this on each agent"}, nil
-	case r.Prune:
+	case request.Prune:
 		a.log.Info("Force leaving node (prune): " + name)
-		err = a.node.RemoveFailedNodePrune(r.Member)
+		err = a.node.RemoveFailedNodePrune(request.Member)
 	default:
 		a.log.Info("Force leaving node: " + name)
-		err = a.node.RemoveFailedNode(r.Member)
+		err = a.node.RemoveFailedNode(request.Member)
 	}
-	a.list.ForgetMember(r.Member) // Serf does so too, but perhaps after the answer
+	a.list.ForgetMember(request.Member) // Serf does so too, but perhaps after the answer
 	return Done{"all members are told that " + name + " has left"}, err
 }
 

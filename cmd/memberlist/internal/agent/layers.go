@@ -262,15 +262,15 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 	if err != nil {
 		return err
 	}
-	d := &l.o.serf.dialect
+	serfDialect := &l.o.serf.dialect
 	keyOf, valuesOf := map[string]string{}, map[string][]string{} // by flag
 	for _, key := range slices.Sorted(maps.Keys(object)) {
 		typed := cmp.Or(serfKeys[strings.ToLower(key)], strings.ReplaceAll(strings.ToLower(key), "_", "-"))
-		name := d.ownFlag(typed)
+		name := serfDialect.ownFlag(typed)
 		f := l.flags.Lookup(name)
 		values := slices.DeleteFunc(flagValues(key, object[key]), func(v string) bool {
 			isEmptyKey := v == "" && slices.Contains(keyFlags, name)
-			return d.isUnset(typed, v) || isEmptyKey
+			return serfDialect.isUnset(typed, v) || isEmptyKey
 		})
 		switch {
 		case name == "config" || name == "print-config":
@@ -301,7 +301,7 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 			l.o.warnf("%s has a secret (%s), and is open to all users; use chmod 600", path, key)
 		}
 		for i, value := range values {
-			values[i] = d.ownValue(typed, value)
+			values[i] = serfDialect.ownValue(typed, value)
 		}
 		if err := l.set(name, values, path, l.isOverridden(f, values, stronger)); err != nil {
 			return err

@@ -17,7 +17,7 @@ import (
 const rotateByFile = `rotate by file: edit the key file of each member, and run "reload" there. A member with -lock-keys or KeyManagers refuses key requests`
 
 // nextKeyStep returns the next step of a rotation, in sentences. all also has the keys that only other members have.
-func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string) {
+func (a *Agent) nextKeyStep(readiness *memberlist.Readiness, all *Keys) (lines []string) {
 	var unsaved, locked []string
 	for _, name := range slices.Sorted(maps.Keys(all.Problems)) {
 		if _, ok := keyfile.Unsaved(all.Problems[name]); ok {
@@ -28,29 +28,29 @@ func (a *Agent) nextKeyStep(r *memberlist.Readiness, all *Keys) (lines []string)
 		}
 	}
 	byFile := !a.o.takesKeyRequests() || len(locked) > 0
-	switch wanted, known := a.wantedKey(r); {
+	switch wanted, known := a.wantedKey(readiness); {
 	case len(unsaved) > 0:
 		return []string{fmt.Sprintf("change no key yet: a restart would bring old keys back on %s. Make the key file writable there, or write the present keys into it.", human.Names(unsaved))}
-	case len(r.Silent) > 0:
-		return []string{fmt.Sprintf("change no key yet: no answer from %s. Such a member may be down, frozen or cut off, or encrypt with a key that this agent lacks.", human.Names(r.Silent))}
-	case all.Members == 1 && (len(r.Lost) > 0 || a.awaitsJoin()):
+	case len(readiness.Silent) > 0:
+		return []string{fmt.Sprintf("change no key yet: no answer from %s. Such a member may be down, frozen or cut off, or encrypt with a key that this agent lacks.", human.Names(readiness.Silent))}
+	case all.Members == 1 && (len(readiness.Lost) > 0 || a.awaitsJoin()):
 		return []string{`change no key yet: this agent has no other member. If others run, compare with "keys" there, and give this agent their keys.`}
-	case len(r.Keys) == 1 && len(all.Keys) > 1:
+	case len(readiness.Keys) == 1 && len(all.Keys) > 1:
 		return []string{fmt.Sprintf("other members have %s, and this agent does not. Install it here if it is new, or remove it there if it is old.", all.Keys[1].ID)}
-	case len(r.Keys) == 1:
+	case len(readiness.Keys) == 1:
 		lines = []string{"no rotation is under way. To begin one, install a new key on all members."}
 	case known:
-		lines = []string{stepTowards(wanted, r, byFile)}
+		lines = []string{stepTowards(wanted, readiness, byFile)}
 	default:
-		for _, k := range []memberlist.KeyReadiness{r.Keys[0], r.Keys[len(r.Keys)-1]} {
-			lines = append(lines, fmt.Sprintf("if %v is the new key, %s", k.ID, stepTowards(k, r, byFile)))
+		for _, k := range []memberlist.KeyReadiness{readiness.Keys[0], readiness.Keys[len(readiness.Keys)-1]} {
+			lines = append(lines, fmt.Sprintf("if %v is the new key, %s", k.ID, stepTowards(k, readiness, byFile)))
 		}
 	}
 	if len(locked) > 0 {
 		lines = append(lines, fmt.Sprintf("because of %s, %s.", human.Names(locked), rotateByFile))
 	}
-	if len(r.Lost) > 0 {
-		lines = slices.Insert(lines, 0, fmt.Sprintf("first start or forget what has failed, because it would return with its old keys: %s.", human.Names(r.Lost)))
+	if len(readiness.Lost) > 0 {
+		lines = slices.Insert(lines, 0, fmt.Sprintf("first start or forget what has failed, because it would return with its old keys: %s.", human.Names(readiness.Lost)))
 	}
 	return lines
 }

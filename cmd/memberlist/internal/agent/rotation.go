@@ -77,24 +77,24 @@ func keyID(key string) string {
 // restart, so its steps succeed without reaching anybody.
 //
 // A step rewrites each member's key file without its comments. A reload at that moment can undo it.
-func (a *Agent) serveKeys(ctx context.Context, r KeysRequest) (any, error) {
+func (a *Agent) serveKeys(ctx context.Context, request KeysRequest) (any, error) {
 	if !a.o.Config.EncryptionEnabled() { // the key would travel in the clear
 		return nil, httpapi.Errorf(http.StatusConflict, "this agent does not encrypt; make a key with keygen, and restart the agents one by one with -key-file and -plaintext send")
 	}
 	all := Keys{Problems: map[string]string{}}
-	if r.Action != "" && r.Action != "list" {
+	if request.Action != "" && request.Action != "list" {
 		if !a.o.takesKeyRequests() {
 			return nil, httpapi.Errorf(http.StatusConflict, "an agent with -lock-keys, -plain or -meta only lists keys; to change them, edit each -key-file and send SIGHUP")
 		}
 		if !a.o.Config.GossipVerifyIncoming {
 			return nil, httpapi.Errorf(http.StatusConflict, "an agent changes keys only with -plaintext refuse, because a stranger can send or read key requests until then")
 		}
-		if a.awaitsJoin() && !r.Force {
+		if a.awaitsJoin() && !request.Force {
 			why := cmp.Or(a.list.Status().JoinError, "no seed has answered yet")
 			return nil, httpapi.Errorf(StatusRefused, "this agent has not joined its seeds (%s), so the change would reach no other member; "+
 				"run it on an agent that has joined, or use -force", why)
 		}
-		changed, err := a.changeKey(ctx, r)
+		changed, err := a.changeKey(ctx, request)
 		if errors.Is(err, errKeyIsGone) {
 			// A file that could not be written may still have the key. Installing the key in use changes no
 			// keyring, and makes each member write its file.

@@ -70,34 +70,34 @@ func (p *Picture) PNG() []byte {
 	scale := margin + width(p.Low+" ")
 	right := max(left+n*side, margin+max(widest(p.Above, maxLine), width(p.Below)), scale+scaleWidth+width(" "+p.High))
 
-	c := canvas{image.NewRGBA(image.Rect(0, 0, right+margin, bottom+2*lineHeight+2*margin))}
-	c.fill(c.Rect, white)
+	img := canvas{image.NewRGBA(image.Rect(0, 0, right+margin, bottom+2*lineHeight+2*margin))}
+	img.fill(img.Rect, white)
 	for i, line := range p.Above {
-		c.write(margin, margin+i*lineHeight, shorten(line, maxLine), black, false)
+		img.write(margin, margin+i*lineHeight, shorten(line, maxLine), black, false)
 	}
-	c.write(margin, top-lineHeight, corner, black, false)
+	img.write(margin, top-lineHeight, corner, black, false)
 	for i := 0; i < n; i += (glyphHeight + side - 1) / side {
 		label := shorten(p.Labels[i], maxLabel)
 		middle := i*side + side/2
-		c.write(left-width(label+" "), top+middle-glyphHeight/2, label, black, false)
+		img.write(left-width(label+" "), top+middle-glyphHeight/2, label, black, false)
 		if upright {
-			c.write(left+middle-glyphHeight/2, top-glyphWidth, label, black, true)
+			img.write(left+middle-glyphHeight/2, top-glyphWidth, label, black, true)
 		} else {
-			c.write(left+middle-width(label)/2, top-lineHeight, label, black, false)
+			img.write(left+middle-width(label)/2, top-lineHeight, label, black, false)
 		}
 	}
 	for i := range n * n {
-		c.cell(left+i%n*side, top+i/n*side, side, p.Cell(i/n, i%n))
+		img.cell(left+i%n*side, top+i/n*side, side, p.Cell(i/n, i%n))
 	}
-	c.write(margin, bottom, p.Low, black, false)
+	img.write(margin, bottom, p.Low, black, false)
 	for x := range scaleWidth {
-		c.fill(image.Rect(scale+x, bottom, scale+x+1, bottom+glyphHeight), shade(float64(x)/scaleWidth))
+		img.fill(image.Rect(scale+x, bottom, scale+x+1, bottom+glyphHeight), shade(float64(x)/scaleWidth))
 	}
-	c.write(scale+scaleWidth, bottom, " "+p.High, black, false)
-	c.write(margin, bottom+lineHeight+margin/2, p.Below, black, false)
+	img.write(scale+scaleWidth, bottom, " "+p.High, black, false)
+	img.write(margin, bottom+lineHeight+margin/2, p.Below, black, false)
 
 	var file bytes.Buffer
-	png.Encode(&file, c.RGBA) // fails only if the writer does
+	png.Encode(&file, img.RGBA) // fails only if the writer does
 	return file.Bytes()
 }
 

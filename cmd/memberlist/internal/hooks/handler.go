@@ -60,39 +60,39 @@ func cutFilter(text string) (filter, target string) {
 
 // Parse reads [EVENTS=]TARGET. TARGET is a program with its arguments, sh: or serf: and a line for the shell, or a
 // webhook. The error does not repeat a URL or an argument, because these often hold a secret.
-func Parse(text string) (h Handler, err error) {
+func Parse(text string) (handler Handler, err error) {
 	filter, target := cutFilter(text)
-	h.filter, err = ParseFilter(filter)
+	handler.filter, err = ParseFilter(filter)
 	if err != nil {
-		return h, err
+		return handler, err
 	}
-	h.text = text
+	handler.text = text
 	line, forShell := strings.CutPrefix(target, "sh:")
 	if !forShell {
-		line, h.ofSerf = strings.CutPrefix(target, "serf:")
+		line, handler.ofSerf = strings.CutPrefix(target, "serf:")
 	}
 	switch words := strings.Fields(line); {
-	case len(words) == 0 && !h.ofSerf:
+	case len(words) == 0 && !handler.ofSerf:
 		err = errors.New("a program, sh:COMMAND or a URL is missing")
-	case h.ofSerf:
-		h.command = serfShell(line)
-		h.line = line
+	case handler.ofSerf:
+		handler.command = serfShell(line)
+		handler.line = line
 	case forShell:
-		h.command = shell(line)
-		h.line = line
+		handler.command = shell(line)
+		handler.line = line
 	case strings.Contains(words[0], "://") || formatPrefix.MatchString(target):
-		h.webhook, err = parseWebhook(target)
+		handler.webhook, err = parseWebhook(target)
 		if err != nil {
-			return h, err
+			return handler, err
 		}
-		h.text += h.webhook.source // an edited template makes another handler
-		if h.webhook.format == "alertmanager" && !h.filter.raisesAlerts() {
+		handler.text += handler.webhook.source // an edited template makes another handler
+		if handler.webhook.format == "alertmanager" && !handler.filter.raisesAlerts() {
 			err = errors.New("an alert for Alertmanager begins with member-failed, trouble or link-slow; name one of these events, or none")
 		}
 	default:
-		h.command, err = parseCommand(line)
+		handler.command, err = parseCommand(line)
 	}
-	return h, err
+	return handler, err
 }
 
 // Program returns the first word of the command. It is empty for a webhook.

@@ -18,10 +18,10 @@ var errAbandoned = errors.New("the agent stops, and the script goes on without i
 
 // run runs a script, and returns the end of its standard output and error. Nothing of the event becomes
 // a part of the command line. The call ends with the script, and the processes that it leaves behind live on.
-func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error) {
-	ctx, timeout := r.ctx, s.Timeout
-	if h.ofSerf {
-		timeout = s.SerfTimeout
+func (r *Runner) run(handler Handler, event *Event, settings Settings) (output []byte, err error) {
+	ctx, timeout := r.ctx, settings.Timeout
+	if handler.ofSerf {
+		timeout = settings.SerfTimeout
 	}
 	var abandon <-chan struct{}
 	var cancel context.CancelFunc
@@ -33,17 +33,17 @@ func (r *Runner) run(h Handler, e *Event, s Settings) (output []byte, err error)
 		abandon = r.ctx.Done()
 	}
 	var terminated time.Time
-	cmd := exec.CommandContext(ctx, h.command[0], h.command[1:]...)
-	cmd.Env = append(e.environment(), s.Env...)
+	cmd := exec.CommandContext(ctx, handler.command[0], handler.command[1:]...)
+	cmd.Env = append(event.environment(), settings.Env...)
 	cmd.SysProcAttr = ownGroup()
 	cmd.WaitDelay = r.grace
-	adaptToCmd(cmd, h)
+	adaptToCmd(cmd, handler)
 	cmd.Cancel = func() error {
 		terminated = time.Now()
 		return terminateGroup(cmd.Process)
 	}
 	began := time.Now()
-	collect, err := startWithPipes(cmd, e.input(h.ofSerf))
+	collect, err := startWithPipes(cmd, event.input(handler.ofSerf))
 	if err != nil {
 		return nil, err
 	}

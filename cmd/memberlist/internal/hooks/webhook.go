@@ -40,41 +40,41 @@ var formatPrefix = regexp.MustCompile(`^(json|alertmanager|slack|discord|templat
 const alertsPath = "/api/v2/alerts"
 
 // parseWebhook reads URL, FORMAT:URL or template:FILE URL.
-func parseWebhook(target string) (w *webhook, err error) {
+func parseWebhook(target string) (hook *webhook, err error) {
 	prefix := formatPrefix.FindString(target)
-	w = &webhook{format: strings.TrimSuffix(prefix, ":")}
+	hook = &webhook{format: strings.TrimSuffix(prefix, ":")}
 	target = strings.TrimSpace(target[len(prefix):])
 	var file string
-	if w.format == "template" {
+	if hook.format == "template" {
 		file, target = cutTemplate(target)
 		if file == "" || strings.Contains(file, "://") {
 			return nil, errors.New("write template:FILE URL, with a blank between the two")
 		}
 	}
-	w.url, err = url.Parse(target)
-	isWebURL := err == nil && w.url.Hostname() != "" && (w.url.Scheme == "http" || w.url.Scheme == "https")
+	hook.url, err = url.Parse(target)
+	isWebURL := err == nil && hook.url.Hostname() != "" && (hook.url.Scheme == "http" || hook.url.Scheme == "https")
 	if !isWebURL {
 		return nil, errors.New("a webhook must be a URL that begins with http:// or https://; alertmanager:, slack:, discord:, json: or template:FILE may stand before it")
 	}
-	w.format = cmp.Or(w.format, formatOf(w.url))
-	switch w.format {
+	hook.format = cmp.Or(hook.format, formatOf(hook.url))
+	switch hook.format {
 	case "alertmanager":
-		w.url.Path = strings.TrimSuffix(strings.TrimSuffix(w.url.Path, "/"), alertsPath) + alertsPath
+		hook.url.Path = strings.TrimSuffix(strings.TrimSuffix(hook.url.Path, "/"), alertsPath) + alertsPath
 	case "slack":
-		w.body, w.pace = slackBody, slackPace
+		hook.body, hook.pace = slackBody, slackPace
 	case "discord":
-		w.body = discordBody
-		w.userAgent = discordUserAgent()
-		if !w.url.Query().Has("wait") { // without it, Discord does not report a lost message
-			w.url.RawQuery = strings.TrimPrefix(w.url.RawQuery+"&wait=true", "&")
+		hook.body = discordBody
+		hook.userAgent = discordUserAgent()
+		if !hook.url.Query().Has("wait") { // without it, Discord does not report a lost message
+			hook.url.RawQuery = strings.TrimPrefix(hook.url.RawQuery+"&wait=true", "&")
 		}
 	case "template":
-		w.source, err = readTemplate(file)
-		w.body = func(e *Event) ([]byte, error) { return fill(w.source, e) }
+		hook.source, err = readTemplate(file)
+		hook.body = func(e *Event) ([]byte, error) { return fill(hook.source, e) }
 	default:
-		w.body = func(e *Event) ([]byte, error) { return e.json(), nil }
+		hook.body = func(e *Event) ([]byte, error) { return e.json(), nil }
 	}
-	return w, err
+	return hook, err
 }
 
 // formatOf knows the addresses of the services that cannot read the agent's own JSON.

@@ -93,9 +93,9 @@ const warmUpProbes = 5
 
 // Simulate gives the same Result for the same Cluster and Run.
 func (c Cluster) Simulate(r Run) (Result, error) {
-	s := c.start(r.Seed)
+	simulation := c.start(r.Seed)
 	rng := simnet.NewRand(r.Seed, 0)
-	s.Run(warmUpProbes*c.Config.ProbeInterval + time.Duration(rng.Int64N(int64(c.Config.ProbeInterval))))
+	simulation.Run(warmUpProbes*c.Config.ProbeInterval + time.Duration(rng.Int64N(int64(c.Config.ProbeInterval))))
 
 	var failures []failure
 	var paused, healthy []*sim.Node
@@ -105,20 +105,20 @@ func (c Cluster) Simulate(r Run) (Result, error) {
 			if place < r.Kill {
 				f.Verb = "kill"
 			}
-			s.Schedule(f)
-			failures = append(failures, failure{name: s.Nodes[i].Name})
+			simulation.Schedule(f)
+			failures = append(failures, failure{name: simulation.Nodes[i].Name})
 		case place < r.Kill+r.Silence+r.Pause:
 			f.Verb = "pause"
 			f.Word = "stopped"
 			f.Lasts = r.PauseFor
-			s.Schedule(f)
-			paused = append(paused, s.Nodes[i])
+			simulation.Schedule(f)
+			paused = append(paused, simulation.Nodes[i])
 		default:
-			healthy = append(healthy, s.Nodes[i])
+			healthy = append(healthy, simulation.Nodes[i])
 		}
 	}
 	reported := map[string]bool{}
-	s.OnNotice = func(_ *sim.Node, n swim.Notice) {
+	simulation.OnNotice = func(_ *sim.Node, n swim.Notice) {
 		if n.Kind == swim.NoticeLeave {
 			reported[n.Node.Name] = true
 		}
@@ -126,11 +126,11 @@ func (c Cluster) Simulate(r Run) (Result, error) {
 	failed := func(nodes []*sim.Node) int {
 		return len(slices.DeleteFunc(nodes, func(n *sim.Node) bool { return !reported[n.Name] }))
 	}
-	before := load(s)
-	if err := follow(s, r.Lasts, failures, healthy); err != nil {
+	before := load(simulation)
+	if err := follow(simulation, r.Lasts, failures, healthy); err != nil {
 		return Result{}, err
 	}
-	after := load(s)
+	after := load(simulation)
 	memberSeconds := float64(c.Members-len(failures)) * r.Lasts.Seconds()
 	return Result{
 		Killed: detection(failures[:r.Kill]), Silenced: detection(failures[r.Kill:]), PausedFailed: failed(paused), HealthyFailed: failed(healthy),
