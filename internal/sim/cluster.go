@@ -100,9 +100,9 @@ var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // ticket is a swim.Ticket of one process.
 type ticket struct {
-	node   *Node
-	life   int
-	ticket swim.Ticket
+	node       *Node
+	generation int
+	ticket     swim.Ticket
 }
 
 // New returns a cluster at the time 0.
@@ -302,7 +302,7 @@ func (c *Cluster) perform(n *Node) {
 			c.closeWires(n, false, func(w *wireEnd) bool { return w.id == id })
 		}
 		for _, done := range fx.Completed {
-			t := ticket{n, n.life, done.Ticket}
+			t := ticket{n, n.generation, done.Ticket}
 			if f := c.waits[t]; f != nil {
 				delete(c.waits, t)
 				c.After(0, func() { f(done) })

@@ -11,9 +11,9 @@ import (
 // deltaSync is a stream on which two cores compare their tables. The network knows only streams of one request
 // and one response. So each further turn costs a handshake here, and a comparison is slower than a real one.
 type deltaSync struct {
-	dialer, listener core.DeltaSync
-	listenerLife     int
-	turn             swim.Turn // the message in flight; its entries are in stream.states
+	dialer, listener   core.DeltaSync
+	listenerGeneration int
+	turn               swim.Turn // the message in flight; its entries are in stream.states
 }
 
 const ruleComparison = "comparison"
@@ -41,8 +41,8 @@ func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
 		from = s.opener.addr().Addr()
 		at = netip.AddrPort{}
 		if in.Sync.Kind == wire.SyncHello {
-			delta.listenerLife = n.life
-		} else if delta.listenerLife != n.life {
+			delta.listenerGeneration = n.generation
+		} else if delta.listenerGeneration != n.generation {
 			c.Net.Abort(n.i, id)
 			return
 		}

@@ -92,12 +92,12 @@ func (c *Cluster) applyToNode(f Fault, n *Node) (undo func()) {
 	if !n.stays() {
 		return nil
 	}
-	life := n.life
+	generation := n.generation
 	if end := endings[f.Verb]; end != nil {
 		end(c, n)
-		return func() { c.bringBack(n, life, f.Word) }
+		return func() { c.bringBack(n, generation, f.Word) }
 	}
-	alive := func() bool { return n.up && n.life == life }
+	alive := func() bool { return n.up && n.generation == generation }
 	plainPort := func() {
 		if alive() {
 			c.Net.SetPort(n.i, simnet.Plain)
@@ -151,8 +151,8 @@ func (c *Cluster) applyToNode(f Fault, n *Node) (undo func()) {
 
 // bringBack starts another process at n, if the one of that life has ended and is still the latest.
 // word is from the fault that has ended it.
-func (c *Cluster) bringBack(n *Node, life int, word string) {
-	if n.up || n.life != life {
+func (c *Cluster) bringBack(n *Node, generation int, word string) {
+	if n.up || n.generation != generation {
 		return
 	}
 	if word == "recycled" {

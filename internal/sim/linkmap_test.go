@@ -78,7 +78,7 @@ func (m *mapped) collect(pause time.Duration) {
 			} else if to.Name == n.Name {
 				m.links.Handle(m.time(), r, n.Core.ReadLog(m.time(), r.Want, packetSize))
 			} else {
-				m.waits[ticket{n, n.life, n.Core.PingFor(m.time(), to, r.Want)}] = func(how swim.Completion) { m.links.Handle(m.time(), r, []byte(how.Got)) }
+				m.waits[ticket{n, n.generation, n.Core.PingFor(m.time(), to, r.Want)}] = func(how swim.Completion) { m.links.Handle(m.time(), r, []byte(how.Got)) }
 			}
 		}
 		m.perform(n)

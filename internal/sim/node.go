@@ -19,22 +19,22 @@ type Node struct {
 	Core   *core.Core  // of the present process, or of the last one
 	Params swim.Params // of Core
 
-	i         int // its place in Cluster.Nodes, and its number in simnet
-	cluster   int // which of Options.Clusters it belongs to
-	host      int // the number in its IP address: i, until an address is recycled
-	up        bool
-	leaving   bool
-	mute      bool // the host refuses to send
-	proxied   bool // a proxy takes its incoming streams
-	port      uint16
-	life      int           // how many processes have started
-	began     time.Duration // when the latest process started
-	meta      int           // updates of metadata so far
-	firstMeta []byte        // the metadata with which its next process starts
-	joined    []bool        // by number: the last notice said that the node is a member
-	wires     []*wireEnd
-	loan      *core.Loan // of Core, with Options.Borrowed
-	inbound   inbound
+	i          int // its place in Cluster.Nodes, and its number in simnet
+	cluster    int // which of Options.Clusters it belongs to
+	host       int // the number in its IP address: i, until an address is recycled
+	up         bool
+	leaving    bool
+	mute       bool // the host refuses to send
+	proxied    bool // a proxy takes its incoming streams
+	port       uint16
+	generation int           // how many processes have started
+	began      time.Duration // when the latest process started
+	meta       int           // updates of metadata so far
+	firstMeta  []byte        // the metadata with which its next process starts
+	joined     []bool        // by number: the last notice said that the node is a member
+	wires      []*wireEnd
+	loan       *core.Loan // of Core, with Options.Borrowed
+	inbound    inbound
 
 	// With Options.Check:
 	views     []view                // of all nodes, by number
@@ -82,7 +82,7 @@ func (c *Cluster) start(n *Node) {
 	}
 	c.Net.Restart(n.i, n.Core != nil && n.addr() != addrPort(n.Core.Self()))
 	c.Net.SetPort(n.i, simnet.Plain)
-	n.life++
+	n.generation++
 	n.began = c.Net.Now()
 	n.up = true
 	n.leaving = false
@@ -97,9 +97,9 @@ func (c *Cluster) start(n *Node) {
 	}
 	n.timesSent, n.largest = map[string]sentUpdate{}, 1
 	n.Params = p
-	n.Core = core.New(p, simnet.NewRand(c.options.Seed, uint64(n.i)<<20|uint64(n.life)))
+	n.Core = core.New(p, simnet.NewRand(c.options.Seed, uint64(n.i)<<20|uint64(n.generation)))
 	n.Core.CountPings()
-	n.Core.Reconciler().SetClusterID(simnet.NewRand(c.options.Seed, 5<<60|uint64(n.i)<<20|uint64(n.life)).Uint64())
+	n.Core.Reconciler().SetClusterID(simnet.NewRand(c.options.Seed, 5<<60|uint64(n.i)<<20|uint64(n.generation)).Uint64())
 	n.Core.Start(c.now(n), &swim.Node{
 		Name: n.Name, Addr: n.addr().Addr().AsSlice(), Port: n.port, Meta: n.firstMeta,
 		PMin: swim.OldestProtocol, PMax: swim.NewestProtocol, PCur: p.ProtocolVersion,
@@ -171,15 +171,15 @@ const leaveTimeout = 5 * time.Second
 func (c *Cluster) leave(n *Node) {
 	n.leaving = true
 	wait := n.Core.Leave(c.now(n))
-	life := n.life
+	generation := n.generation
 	stop := func() {
-		if n.up && n.life == life {
+		if n.up && n.generation == generation {
 			c.shutDown(n)
 		}
 	}
 	c.After(leaveTimeout, stop)
 	if wait != 0 {
-		c.waits[ticket{n, life, wait}] = func(swim.Completion) { stop() }
+		c.waits[ticket{n, generation, wait}] = func(swim.Completion) { stop() }
 	}
 	c.perform(n)
 }

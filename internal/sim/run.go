@@ -147,7 +147,7 @@ func (c *Cluster) checkRest() error {
 		}
 	}
 	for t := range c.waits {
-		if t.node.up && t.node.life == t.life {
+		if t.node.up && t.node.generation == t.generation {
 			return fmt.Errorf("%s still waits for ticket %d", t.node.Name, t.ticket)
 		}
 	}

@@ -210,7 +210,7 @@ func (s *scale) calmCluster() *Cluster {
 func (s *scale) listen(c *Cluster, f func(n, about *Node, x swim.Notice)) {
 	c.OnNotice = func(n *Node, x swim.Notice) {
 		about := c.named(n, x.Node.Name)
-		if x.Kind == swim.NoticeLeave && about.up && about.life == 1 {
+		if x.Kind == swim.NoticeLeave && about.up && about.generation == 1 {
 			s.deaths++
 		}
 		if f != nil {

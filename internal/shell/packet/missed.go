@@ -17,8 +17,8 @@ const (
 	// A write is blocked if it takes blockedWrite or longer. After a shorter one, the member's next turn comes in time.
 	blockedWrite = time.Second
 
-	// missedLife is for how long after its last transmission a broadcast is still worth sending.
-	missedLife = 10 * time.Second
+	// missedTTL is for how long after its last transmission a broadcast is still worth sending.
+	missedTTL = 10 * time.Second
 
 	// missedBytes bounds missedBroadcasts. Each broadcast counts missedCost more than its length.
 	missedBytes = 128 << 10
@@ -71,7 +71,7 @@ func (o *outbox) keepIfMissed(msgs [][]byte) {
 // at the first error, and at the first write that blocks again, because the member may be gone.
 func (s *Sender) sendMissed(w *writer) {
 	s.outbox.mu.Lock()
-	msgs := s.outbox.missed.since(time.Now().Add(-min(time.Since(w.began), missedLife)))
+	msgs := s.outbox.missed.since(time.Now().Add(-min(time.Since(w.began), missedTTL)))
 	s.outbox.mu.Unlock()
 	p := packetPool.Get().(*packetBuffers)
 	defer p.release()

@@ -8,7 +8,7 @@ import "time"
 func (n *Network) Crash(node int) {
 	nd := &n.nodes[node]
 	nd.down, nd.paused = true, false
-	nd.life++
+	nd.generation++
 	nd.wake = never
 	for _, slot := range nd.inbox {
 		n.queue.release(slot)

@@ -63,12 +63,12 @@ type node struct {
 	down, paused, timersStop bool
 	limited                  bool // see LimitProcessor
 
-	port    Port
-	address uint32 // increased by Restart with a new address
-	life    uint32 // increased by Crash
-	group   int32
-	zone    int32
-	loss    NodeLoss
+	port       Port
+	address    uint32 // increased by Restart with a new address
+	generation uint32 // increased by Crash
+	group      int32
+	zone       int32
+	loss       NodeLoss
 
 	wake       int64 // when to wake the node
 	wakeQueued int64 // the earliest wake-up in the heap; others are stale

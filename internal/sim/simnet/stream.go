@@ -22,7 +22,7 @@ const (
 
 type streamEnd struct {
 	opener, listener int32
-	openerLife       uint32
+	openerGeneration uint32
 	deadline         int64
 }
 
@@ -34,7 +34,7 @@ func (n *Network) Open(from, to int, id uint64, size int, deadline time.Duration
 	if nd.down {
 		return
 	}
-	end := streamEnd{opener: int32(from), listener: int32(to), openerLife: nd.life, deadline: max(int64(deadline), n.now)}
+	end := streamEnd{opener: int32(from), listener: int32(to), openerGeneration: nd.generation, deadline: max(int64(deadline), n.now)}
 	n.open[id] = end
 	n.fail(id, end.deadline, false)
 	n.message(from, to, id, size, true, end.deadline)
@@ -88,7 +88,7 @@ func (n *Network) message(from, to int, id uint64, size int, opens bool, deadlin
 	b.node = int32(to)
 	b.from = int32(from)
 	b.id = id
-	b.life = n.nodes[to].life
+	b.generation = n.nodes[to].generation
 	b.size = int32(size)
 	b.opens = opens
 	b.deadline = deadline
@@ -172,7 +172,7 @@ func (n *Network) listening(b *body) bool {
 	}
 	nd := &n.nodes[b.node]
 	if b.opens {
-		if nd.down || nd.life != b.life {
+		if nd.down || nd.generation != b.generation {
 			if ok && nd.port != Silent {
 				link := n.linkOf(b.node, b.from)
 				n.fail(b.id, n.now+link.Latency.draw(n.rng), false) // accepted, and then reset
@@ -181,7 +181,7 @@ func (n *Network) listening(b *body) bool {
 		}
 		return true
 	}
-	if nd.down || nd.life != end.openerLife {
+	if nd.down || nd.generation != end.openerGeneration {
 		delete(n.open, b.id)
 		return false
 	}
@@ -213,7 +213,7 @@ func (n *Network) arriveFailure(slot int32) (happens, keep bool) {
 		return false, false
 	}
 	nd := &n.nodes[end.opener]
-	if nd.down || nd.life != end.openerLife {
+	if nd.down || nd.generation != end.openerGeneration {
 		delete(n.open, b.id)
 		return false, false
 	}

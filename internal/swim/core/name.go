@@ -35,10 +35,10 @@ import (
 
 const (
 	// maxClaims is how many claims are remembered at the same time, each of at most
-	// 1,600 bytes, and claimLife for how long. A node that has moved repeats its claim with
+	// 1,600 bytes, and claimTTL for how long. A node that has moved repeats its claim with
 	// its push/pulls.
 	maxClaims = 256
-	claimLife = 2 * time.Minute
+	claimTTL  = 2 * time.Minute
 
 	// conflictPause is how long further claims are ignored after the owner has answered, unless
 	// the owner is suspect or leaves.
@@ -51,7 +51,7 @@ type claim struct {
 	member *member
 	alive  wire.Alive                  // its bytes are a copy; Port is set
 	told   bool                        // the claimant was told that the member is dead
-	timer  deadline.Item[timerHandler] // when the name is free or, while the member lives, the end of claimLife
+	timer  deadline.Item[timerHandler] // when the name is free or, while the member lives, the end of claimTTL
 }
 
 // claimedElsewhere handles an alive message for m from another address than the known one.
@@ -109,7 +109,7 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 	if a.Incarnation >= cl.alive.Incarnation {
 		cl.alive = cloneAlive(a, port)
 	}
-	c.timers.Set(now, &cl.timer, now.Add(claimLife))
+	c.timers.Set(now, &cl.timer, now.Add(claimTTL))
 	return cl
 }
 

@@ -68,7 +68,7 @@ func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 	if len(f.reports) == 0 || !f.every(&f.evaluateAt, evaluateInterval(lease)) {
 		return 0
 	}
-	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > reportLife(r.Outline.Lease) })
+	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > reportTTL(r.Outline.Lease) })
 	if f.roster != nil {
 		return f.evaluateRoster(m)
 	}

@@ -140,7 +140,7 @@ func (c *Core) reachOf(seats []state.Seat) reach {
 // few cuts a list down for Status.
 func few(names []string) []string { return names[:min(len(names), viewstatus.MaxListed)] }
 
-func (c *Core) refusesEpoch() bool { return c.now-c.founder.refused.at < refusalLife(c.outline.Lease) }
+func (c *Core) refusesEpoch() bool { return c.now-c.founder.refused.at < refusalTTL(c.outline.Lease) }
 
 func (c *Core) role() viewstatus.Role {
 	switch {

@@ -74,8 +74,8 @@ func quickRetryInterval(lease time.Duration, members int) time.Duration {
 	return lease / time.Duration(min(max(perLease, minRetries), maxRetries))
 }
 
-// answerLife is for how long an answered renewal shows that a coordinator has a majority.
-func answerLife(lease time.Duration) time.Duration { return lease / 2 }
+// answerTTL is for how long an answered renewal shows that a coordinator has a majority.
+func answerTTL(lease time.Duration) time.Duration { return lease / 2 }
 
 // maxAge bounds the Age that a renewal reports. The decoder refuses more than two of the longest
 // leases.
@@ -213,8 +213,8 @@ func campaignTurn(lease, write time.Duration) time.Duration { return lease/16 + 
 // helloInterval is the time between two reports of a member whose lease is not renewed.
 func helloInterval(lease time.Duration) time.Duration { return lease / 6 }
 
-// reportLife is for how long such a report counts.
-func reportLife(lease time.Duration) time.Duration { return lease / 2 }
+// reportTTL is for how long such a report counts.
+func reportTTL(lease time.Duration) time.Duration { return lease / 2 }
 
 // evaluateInterval is the longest time between two decisions whether to bootstrap.
 func evaluateInterval(lease time.Duration) time.Duration { return lease / 2 }
@@ -235,8 +235,8 @@ func minOrderTime(lease time.Duration) time.Duration { return lease / 4 }
 // orderTimeout is how long Found waits for a peer that memberlist lists as alive.
 func orderTimeout(lease time.Duration) time.Duration { return 2 * lease }
 
-// refusalLife is for how long Status names an epoch that was too far ahead.
-func refusalLife(lease time.Duration) time.Duration { return 4 * lease }
+// refusalTTL is for how long Status names an epoch that was too far ahead.
+func refusalTTL(lease time.Duration) time.Duration { return 4 * lease }
 
 // The roster.
 

@@ -52,7 +52,7 @@ func TestTimesKeepAHealthyGroupStable(t *testing.T) {
 			{"an applicant asks again in time", retryInterval(lease) + readInterval(lease), applicantSilence(lease)},
 			{"one lost confirmation costs no majority", 2 * readInterval(lease), majorityTimeout(lease)},
 			{"one lost heartbeat causes no election", 2 * readInterval(lease), electionTimeout(lease, 0)},
-			{"a report outlasts the loss of the next one", 2 * helloInterval(lease), reportLife(lease)},
+			{"a report outlasts the loss of the next one", 2 * helloInterval(lease), reportTTL(lease)},
 			{"the decoder accepts each Age", maxAge(lease), 2 * state.MaxLease},
 			{"a time of zero means never", max(relapse, crashLoopTime(lease)), origin},
 		}
