@@ -309,7 +309,7 @@ func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
 	if c.health.WithinIsolationTimeout(now) || c.tooManyCrashes(now, a.member) {
 		return false
 	}
-	if !a.broken && c.hasLivingNeighbour(now, a.member) {
+	if !a.broken && c.hasAliveNeighbour(now, a.member) {
 		return false // only the neighbour can tell a crash from a pause or a close notification
 	}
 	detailsOf(a.member).suspicion.refused = a.refusals > 0

@@ -37,12 +37,12 @@ const leaveTold = 3
 // its leave message. So the packet first says that this node is alive, if there is room.
 func (c *Core) sendLeave(now time.Time, wait swim.Ticket) {
 	var told []*member
-	lives := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
+	isAlive := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
 	if c.p.Identity.On {
 		// Members with a key come first, because v0.7.0 would pass the leave message on without its signature.
-		told = slices.Clone(c.choose(leaveTold, func(m *member) bool { return lives(m) && c.keyed(m) }))
+		told = slices.Clone(c.choose(leaveTold, func(m *member) bool { return isAlive(m) && c.keyed(m) }))
 	}
-	told = append(told, c.choose(leaveTold-len(told), func(m *member) bool { return lives(m) && !c.keyed(m) })...)
+	told = append(told, c.choose(leaveTold-len(told), func(m *member) bool { return isAlive(m) && !c.keyed(m) })...)
 	if len(told) == 0 {
 		return
 	}

@@ -100,8 +100,8 @@ func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*mem
 	return dst
 }
 
-// hasLivingNeighbour reports whether one of the members that should have a wire with m is alive.
-func (c *Core) hasLivingNeighbour(now time.Time, m *member) bool {
+// hasAliveNeighbour reports whether one of the members that should have a wire with m is alive.
+func (c *Core) hasAliveNeighbour(now time.Time, m *member) bool {
 	size := c.table.Len()
 	for _, direction := range []int{following, preceding} {
 		for i, n := 1, c.p.Wires; i < size && n > 0; i++ {
