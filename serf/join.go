@@ -123,7 +123,7 @@ func (s *Serf) yieldName() {
 	noticed := time.Now()
 	s.sleep(s.ctx, nameIntervals*s.conf.MemberlistConfig.ProbeInterval)
 	owner := s.list.Status().NameTakenBy
-	if owner == "" || !read(s, func(c *core.Core) bool { return c.WasNewcomer(noticed) }) {
+	if owner == "" || !read(s, func(c *core.Core) bool { return c.WasNewMember(noticed) }) {
 		return
 	}
 	// The other node may have stopped by now, for example because this node replaces it. Read its table,

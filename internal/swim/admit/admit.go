@@ -38,10 +38,10 @@ type Gate struct {
 	table *table.Table // its members are only read
 
 	hosts      hosts
-	gossiped   newcomers   // how many more unknown members gossip may bring
-	merged     newcomers   // the same for push/pulls
-	trusted    newcomers   // the same for Trusts
-	questions  rate.Window // see MayAsk
+	gossiped   newMemberQuota // how many more unknown members gossip may bring
+	merged     newMemberQuota // the same for push/pulls
+	trusted    newMemberQuota // the same for Trusts
+	questions  rate.Window    // see MayAsk
 	askedHosts askedHosts
 }
 
@@ -50,10 +50,10 @@ func New(p *swim.Params, members *table.Table) Gate {
 	return Gate{p: p, table: members}
 }
 
-// Newcomer reports whether one more unknown member may come, and counts it. Gossip and push/pulls are counted
+// AdmitNewMember reports whether one more unknown member may come, and counts it. Gossip and push/pulls are counted
 // apart, so forged packets do not keep out the members that push/pulls bring.
-func (g *Gate) Newcomer(now time.Time, byPushPull bool) bool {
-	most := max(MaxNewcomers, g.table.Len())
+func (g *Gate) AdmitNewMember(now time.Time, byPushPull bool) bool {
+	most := max(MaxNewMembers, g.table.Len())
 	if byPushPull {
 		return g.merged.admit(now, most)
 	}
@@ -63,24 +63,24 @@ func (g *Gate) Newcomer(now time.Time, byPushPull bool) bool {
 // PushPullBegins makes room for the other node, which comes first in its table.
 func (g *Gate) PushPullBegins() { g.merged.left = max(g.merged.left, 1) }
 
-// maxTrusted is how many members count as heard in NewcomerTime only because their own host has
+// maxTrusted is how many members count as heard in NewMemberWindow only because their own host has
 // announced them. A non-member can invent any number on its own host. Further ones have to answer.
 const maxTrusted = 16
 
 // Trusts reports whether one more member may count as heard because its own host has announced it, and counts it.
 func (g *Gate) Trusts(now time.Time) bool { return g.trusted.admit(now, maxTrusted) }
 
-// newcomers counts how many more unknown members may come within NewcomerTime.
-type newcomers struct {
+// newMemberQuota counts how many more unknown members may come within NewMemberWindow.
+type newMemberQuota struct {
 	since  time.Time
 	left   int32
-	earned int32 // see NewcomerAnswered
+	earned int32 // see NewMemberAnswered
 }
 
 // admit counts one more newcomer. It returns false if there were more than most lately.
-func (n *newcomers) admit(now time.Time, most int) bool {
-	if now.Sub(n.since) >= NewcomerTime {
-		*n = newcomers{since: now, left: int32(most)}
+func (n *newMemberQuota) admit(now time.Time, most int) bool {
+	if now.Sub(n.since) >= NewMemberWindow {
+		*n = newMemberQuota{since: now, left: int32(most)}
 	}
 	if n.left == 0 {
 		return false
@@ -89,8 +89,8 @@ func (n *newcomers) admit(now time.Time, most int) bool {
 	return true
 }
 
-// NewcomerAnswered makes room for more newcomers, because one of them has answered this node.
-func (g *Gate) NewcomerAnswered() {
+// NewMemberAnswered makes room for more newcomers, because one of them has answered this node.
+func (g *Gate) NewMemberAnswered() {
 	if n := &g.gossiped; n.earned < MaxEarned {
 		n.earned += EarnedByAnswer
 		n.left += EarnedByAnswer
@@ -98,15 +98,15 @@ func (g *Gate) NewcomerAnswered() {
 }
 
 const (
-	// MaxNewcomers is how many unknown members gossip may bring in NewcomerTime, and how many
+	// MaxNewMembers is how many unknown members gossip may bring in NewMemberWindow, and how many
 	// push/pulls may bring, or as many as there are members if that is more. So an attacker who
 	// invents members makes the table grow slowly. When this node joins, there is no limit.
 	// Members that arrive too fast are learned of with later push/pulls.
-	MaxNewcomers = 4096
-	NewcomerTime = time.Minute
+	MaxNewMembers   = 4096
+	NewMemberWindow = time.Minute
 
 	// In a mass start gossip brings more newcomers than that, and they answer pings. So each answer makes room
-	// for EarnedByAnswer more, up to MaxEarned in NewcomerTime. Six answers a second suffice for 10,000 in a minute.
+	// for EarnedByAnswer more, up to MaxEarned in NewMemberWindow. Six answers a second suffice for 10,000 in a minute.
 	EarnedByAnswer = 32
-	MaxEarned      = 3 * MaxNewcomers
+	MaxEarned      = 3 * MaxNewMembers
 )

@@ -15,7 +15,7 @@ const (
 	MaxUnheardQuestions = 4
 )
 
-// askedHosts holds the hosts that MayAskHost has allowed in this period of NewcomerTime.
+// askedHosts holds the hosts that MayAskHost has allowed in this period of NewMemberWindow.
 type askedHosts struct {
 	since time.Time
 	hosts []netip.Addr
@@ -25,10 +25,10 @@ type askedHosts struct {
 const maxAskedHosts = 64
 
 // MayAskHost reports whether an unheard member on that host may get a last ping, and counts it. Each host gets one in
-// NewcomerTime, however many members it has. If the ping is not needed, the answer is no.
+// NewMemberWindow, however many members it has. If the ping is not needed, the answer is no.
 func (g *Gate) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
 	a := &g.askedHosts
-	if now.Sub(a.since) >= NewcomerTime {
+	if now.Sub(a.since) >= NewMemberWindow {
 		*a = askedHosts{since: now}
 	}
 	if !needed || len(a.hosts) == maxAskedHosts || slices.Contains(a.hosts, host) {

@@ -102,14 +102,14 @@ type Core struct {
 	heartbeats watch.Heartbeats[timerHandler]
 
 	// The other members.
-	explained     []*member    // those with evidence, in the order of their first piece
-	newcomer      *table.Local // shared by the unheard members that have no other details
-	unheard       int          // members that have not answered anybody: see heard
-	verifiedCount verifiedCount
-	unknown       swim.Record // the record of a newcomer until alive makes a real one
-	claims        claims
-	earlyLeaves   earlyLeaves
-	recordQueries map[*member]*recordQuery
+	explained         []*member    // those with evidence, in the order of their first piece
+	unverifiedDetails *table.Local // shared by the unheard members that have no other details
+	unheard           int          // members that have not answered anybody: see heard
+	verifiedCount     verifiedCount
+	unknown           swim.Record // the record of a newcomer until alive makes a real one
+	claims            claims
+	earlyLeaves       earlyLeaves
+	recordQueries     map[*member]*recordQuery
 
 	// This node.
 	self          *member       // nil if the shell refused this node as a member
@@ -161,7 +161,7 @@ func New(p swim.Params, rng *rand.Rand) *Core {
 		pings:   pings{newSeq: rng.Uint32},
 		fx:      new(swim.Effects),
 
-		newcomer: newLocal(details{unheard: true, shared: true}),
+		unverifiedDetails: newLocal(details{unheard: true, shared: true}),
 	}
 	c.health = health.New(&c.p, &c.table.Summary)
 	c.damping = damping.New[timerHandler](&c.p, &c.table)

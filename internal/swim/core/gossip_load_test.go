@@ -221,9 +221,9 @@ func TestOnlyRepairedJoinsAndUpdatesAreCutShort(t *testing.T) {
 		b.update(15, 8)
 		want[b.update(15, 8)] = full // it replaces a refutation
 		if tt.want == full {
-			want["alive m13 6"] -= min(2, full/newcomerSaving)
+			want["alive m13 6"] -= min(2, full/newMemberSaving)
 		}
-		want["alive m14 6"] -= min(2, full/newcomerSaving)
+		want["alive m14 6"] -= min(2, full/newMemberSaving)
 		b.flow(10, 8, 3*time.Second)
 		for what, times := range want {
 			if b.sent[what] != times {

@@ -13,7 +13,7 @@ import (
 func TestVerifiedMemberGetsTheBroadcastsThatWaited(t *testing.T) {
 	for _, hasDelegate := range []bool{true, false} {
 		s, now := loneCore(func(p *swim.Params) { p.Off, p.UserGossip = 0, hasDelegate })
-		now = now.Add(admit.NewcomerTime) // a node that has just started pings no new member first
+		now = now.Add(admit.NewMemberWindow) // a node that has just started pings no new member first
 		s.handleAlive(now, testkit.Alive("new", 1, 2))
 		s.ForgetUpdates()
 		s.ExpectBroadcasts(now)

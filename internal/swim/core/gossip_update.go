@@ -37,7 +37,7 @@ func recordOf(n *update, room *swim.Versions) wire.Alive {
 	if s := signedOf(n.About); s != nil && s.entry.Node != nil {
 		m, incarnation = s.entry.Node, s.entry.Incarnation
 	}
-	if n.ForNewcomer {
+	if n.ForNewMember {
 		vsn = wire.ForNewcomer(vsn)
 	}
 	return m.AliveMessage(incarnation, vsn)
@@ -127,16 +127,16 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 	case c.table.Live() == swim.FewMembers+1:
 		c.planSooner(now) // the comparisons that follow a join were not possible in the small table
 	}
-	c.queueNewcomer(now, m, gossip.Join, true)
+	c.queueNewMember(now, m, gossip.Join, true)
 }
 
-// queueNewcomer queues the message that m is new. When hundreds of members join, this is
+// queueNewMember queues the message that m is new. When hundreds of members join, this is
 // most of what is sent, so it is sent a little less often than other updates. A member that
 // misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name
 // was not in the table. class is Join, or Accusation if the update may refute a verdict.
-func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknown bool) {
-	n := update{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewcomer: unknown && c.p.Identity.On}
-	headStart := min(2, c.pacer.TransmitLimit()/newcomerSaving)
+func (c *Core) queueNewMember(now time.Time, m *member, class table.Class, unknown bool) {
+	n := update{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewMember: unknown && c.p.Identity.On}
+	headStart := min(2, c.pacer.TransmitLimit()/newMemberSaving)
 	if unknown && c.keyed(m) && c.reconcile.Storm(now, c.gossip.Len()) {
 		c.planSooner(now)
 		headStart = max(headStart, c.pacer.TransmitLimit()-reconcile.StormTransmits)
@@ -144,10 +144,10 @@ func (c *Core) queueNewcomer(now time.Time, m *member, class table.Class, unknow
 	c.queue(now, n, headStart)
 }
 
-// An update about a newcomer starts as if it had been sent limit/newcomerSaving times, 2 at
+// An update about a newcomer starts as if it had been sent limit/newMemberSaving times, 2 at
 // most, where limit is the transmit limit. After a join storm all members know each other
 // as soon as without this saving. With limit/3 it takes a second longer.
-const newcomerSaving = 7
+const newMemberSaving = 7
 
 func suspectUpdate(m *member, a suspectMsg) update {
 	return update{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: backport.New(a.from), Witness: a.witness}

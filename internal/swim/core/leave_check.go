@@ -109,7 +109,7 @@ func (f *leaveCheck) onAck(c *Core, now time.Time, in *swim.Message) {
 	if in.Ack.Left {
 		c.acceptLeave(now, m)
 		c.heal.Found(m.Name())
-		c.introduceNewcomers(now, m)
+		c.introduceNewMembers(now, m)
 	} else if c.keyed(m) {
 		c.endLeaveCheck(m)
 		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})

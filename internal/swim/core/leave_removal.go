@@ -44,9 +44,9 @@ func (c *Core) tellLister(m *member) {
 // introducedFor is the number of gossip intervals after which all members usually know a newcomer.
 const introducedFor = 10
 
-// introduceNewcomers sends the latest members, in one packet at most, to a member that has confirmed its leave message.
+// introduceNewMembers sends the latest members, in one packet at most, to a member that has confirmed its leave message.
 // Any earlier moment would miss a node that gets this node's table before the confirmation.
-func (c *Core) introduceNewcomers(now time.Time, leaver *member) {
+func (c *Core) introduceNewMembers(now time.Time, leaver *member) {
 	if c.table.Live() > leaveDirect || !c.selection.Allows(leaver.Name()) {
 		return
 	}

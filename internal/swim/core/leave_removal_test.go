@@ -107,7 +107,7 @@ func TestLeaverTellsEachMemberOnlyInASmallCluster(t *testing.T) {
 	for others, want := range map[int]int{leaveDirect: leaveDirect, leaveDirect + 1: leaveTold} {
 		v := gossipingViewer(1 + others)
 		v.Leave(v.now)
-		v.ownLeave.tellNewcomer(v.Core, v.table.Named("m1"))
+		v.ownLeave.sendToNewMember(v.Core, v.table.Named("m1"))
 		if got := len(v.effects().Datagrams); got != want {
 			t.Errorf("%d of %d members are told, want %d", got, others, want)
 		}
@@ -232,7 +232,7 @@ func TestLeaverLearnsOfNewcomersInOnePacket(t *testing.T) {
 		v := gossipingViewer(tt.members)
 		v.lose("m1", swim.Left)
 		v.selection.Pool = tt.pool
-		v.introduceNewcomers(v.now.Add(tt.age), v.table.Named("m1"))
+		v.introduceNewMembers(v.now.Add(tt.age), v.table.Named("m1"))
 		if got := len(v.effects().Datagrams); got != tt.packets {
 			t.Errorf("%s: %d packets", name, got)
 		}

@@ -150,7 +150,7 @@ func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	n.Flags |= flags
 	c.notify(swim.NoticeChanged, m, c.table.Set(m, n, now))
 	if !c.merge.running || m.Update != nil { // the queue must know the new length of the update
-		c.queueNewcomer(now, m, gossip.Suspicion, false)
+		c.queueNewMember(now, m, gossip.Suspicion, false)
 	}
 }
 

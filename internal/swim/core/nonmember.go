@@ -100,7 +100,7 @@ func (c *Core) setUnheard(m *member, unheard bool) {
 		return
 	}
 	if unheard && m.Local == nil {
-		m.Local = c.newcomer // saves an allocation for each newcomer
+		m.Local = c.unverifiedDetails // saves an allocation for each newcomer
 	} else {
 		editDetails(m, func(r details) details { r.unheard, r.pinged = unheard, false; return r })
 	}
@@ -136,7 +136,7 @@ func (c *Core) answeredUs(m *member) {
 		return
 	}
 	c.setUnheard(m, false)
-	c.gate.NewcomerAnswered()
+	c.gate.NewMemberAnswered()
 	mayHaveBroadcasts := c.p.UserGossip && !c.pacer.UserIsEmpty()
 	if !m.Gone() && (c.gossip.Len() > 0 || mayHaveBroadcasts) {
 		c.fx.Begin(&m.Record().Node)
@@ -198,6 +198,6 @@ func (c *Core) handleGossip(now time.Time, from *swim.Endpoint, a *wire.Alive) {
 	c.handleAlive(now, a)
 	c.gate.SetSender(netip.AddrPort{})
 	if c.ownLeave != nil && c.table.Live() > before {
-		c.ownLeave.tellNewcomer(c, c.table.Find(a.Node))
+		c.ownLeave.sendToNewMember(c, c.table.Find(a.Node))
 	}
 }

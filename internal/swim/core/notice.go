@@ -90,9 +90,9 @@ func (c *Core) awaitsAnswer(m *member) bool {
 	return !heldDown && !c.isLossy(m)
 }
 
-// askNewcomer probes m if m is hidden until it answers. Otherwise m would wait for its
+// probeNewMember probes m if m is hidden until it answers. Otherwise m would wait for its
 // turn in the round of probes, which takes minutes in a large cluster.
-func (c *Core) askNewcomer(now time.Time, m *member) {
+func (c *Core) probeNewMember(now time.Time, m *member) {
 	if c.awaitsAnswer(m) && detailsOf(m).probe == nil {
 		c.startProbe(now, m)
 	}

@@ -94,8 +94,8 @@ func (f *ownLeave) tellListers(c *Core, except []*member) {
 	}
 }
 
-// tellNewcomer sends the leave message to a member that this node has learned of after tellRest.
-func (f *ownLeave) tellNewcomer(c *Core, m *member) {
+// sendToNewMember sends the leave message to a member that this node has learned of after tellRest.
+func (f *ownLeave) sendToNewMember(c *Core, m *member) {
 	if f.listers != nil && len(f.listers) < leaveDirect {
 		f.listers = append(f.listers, m)
 		c.tellLister(m)

@@ -28,7 +28,7 @@ func TestJoiningIsQuiet(t *testing.T) {
 	s.Merge(now, origin, states(50, 150))
 	limit := transmit.Limit(s.p.RetransmitMult, 99)
 	for i := range 150 {
-		want := limit / newcomerSaving
+		want := limit / newMemberSaving
 		switch {
 		case i < 40:
 			want = transmit.Limit(s.p.RetransmitMult, 41) * 2 / 3

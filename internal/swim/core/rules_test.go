@@ -276,9 +276,9 @@ func TestNewcomersByGossipAreBounded(t *testing.T) {
 			fx.Reset()
 		}
 	}
-	forge(0, 3*admit.MaxNewcomers)
-	if got := s.table.Len(); got != 1+admit.MaxNewcomers {
-		t.Errorf("%d entries, want %d", got, 1+admit.MaxNewcomers)
+	forge(0, 3*admit.MaxNewMembers)
+	if got := s.table.Len(); got != 1+admit.MaxNewMembers {
+		t.Errorf("%d entries, want %d", got, 1+admit.MaxNewMembers)
 	}
 	a := testkit.Alive("real", 1, 3)
 	s.Merge(now, Origin{}, []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
@@ -289,7 +289,7 @@ func TestNewcomersByGossipAreBounded(t *testing.T) {
 	if s.table.Named("late") != nil {
 		t.Error("a newcomer beyond the limit was admitted")
 	}
-	now = now.Add(admit.NewcomerTime)
+	now = now.Add(admit.NewMemberWindow)
 	s.handleAlive(now, testkit.Alive("late", 1, 4))
 	if s.table.Named("late") == nil {
 		t.Error("kept out a minute later")
@@ -299,14 +299,14 @@ func TestNewcomersByGossipAreBounded(t *testing.T) {
 // In a mass start more newcomers come than a non-member may invent. Their answers show that they are real.
 func TestNewcomersThatAnswerMakeRoom(t *testing.T) {
 	for _, test := range []struct{ answerEvery, want int }{
-		{0, admit.MaxNewcomers},
-		{admit.EarnedByAnswer, admit.MaxNewcomers + admit.MaxEarned},
-		{1, admit.MaxNewcomers + admit.MaxEarned},
+		{0, admit.MaxNewMembers},
+		{admit.EarnedByAnswer, admit.MaxNewMembers + admit.MaxEarned},
+		{1, admit.MaxNewMembers + admit.MaxEarned},
 	} {
 		s, now := loneCore(func(p *swim.Params) { p.Off = 0 })
-		now = now.Add(admit.NewcomerTime) // a node that has just started pings no newcomer first
+		now = now.Add(admit.NewMemberWindow) // a node that has just started pings no newcomer first
 		var fx swim.Effects
-		for i := range 2 * (admit.MaxNewcomers + admit.MaxEarned) {
+		for i := range 2 * (admit.MaxNewMembers + admit.MaxEarned) {
 			name := fmt.Sprint("new", i)
 			s.handleAlive(now, testkit.Alive(name, 1, 2))
 			if m := s.table.Named(name); m != nil && test.answerEvery > 0 && i%test.answerEvery == 0 {
@@ -336,14 +336,14 @@ func TestNewcomersByPushPullAreBounded(t *testing.T) {
 		s.Merge(now, origin, table)
 		return s.table.Len() - before
 	}
-	if came := merge(false, "forged", 3*admit.MaxNewcomers); came != admit.MaxNewcomers {
-		t.Errorf("%d members came, want %d", came, admit.MaxNewcomers)
+	if came := merge(false, "forged", 3*admit.MaxNewMembers); came != admit.MaxNewMembers {
+		t.Errorf("%d members came, want %d", came, admit.MaxNewMembers)
 	}
 	if came := merge(false, "joiner", 1); came != 1 {
 		t.Error("a node that joins was refused")
 	}
-	if came := merge(true, "cluster", 3*admit.MaxNewcomers); came != 3*admit.MaxNewcomers {
-		t.Errorf("a join brought %d members, want %d", came, 3*admit.MaxNewcomers)
+	if came := merge(true, "cluster", 3*admit.MaxNewMembers); came != 3*admit.MaxNewMembers {
+		t.Errorf("a join brought %d members, want %d", came, 3*admit.MaxNewMembers)
 	}
 }
 

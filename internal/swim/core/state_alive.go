@@ -20,7 +20,7 @@ import (
 func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	m := c.table.Find(a.Node)
 	if m == nil {
-		c.addNewcomer(now, a)
+		c.addNewMember(now, a)
 		return
 	}
 	if m == c.self && c.leaving {
@@ -67,7 +67,7 @@ func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
 	return exemptFromLimit || c.recordReachable(now, a, c.roomFor(m, 0))
 }
 
-func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
+func (c *Core) addNewMember(now time.Time, a *wire.Alive) {
 	switch {
 	case string(a.Node) == c.p.Name:
 		return // this node was refused as a member
@@ -89,7 +89,7 @@ func (c *Core) addNewcomer(now time.Time, a *wire.Alive) {
 		return
 	case c.p.Identity.On && !c.accepts(now, a):
 		return
-	case !(c.merge.running && c.merge.origin.asked) && !c.gate.Newcomer(now, c.merge.running):
+	case !(c.merge.running && c.merge.origin.asked) && !c.gate.AdmitNewMember(now, c.merge.running):
 		c.dropped(reason.TooManyNewcomers)
 		return
 	}
@@ -168,7 +168,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		kind, was = swim.NoticeJoin, nil
 	}
 	c.notify(kind, m, was)
-	c.askNewcomer(now, m)
+	c.probeNewMember(now, m)
 	if resume && !moved {
 		c.resumeCrashCheck(now, m)
 	}
@@ -226,9 +226,9 @@ func (c *Core) queueChangedRecord(now time.Time, m *member, old *swim.Record, ki
 		c.queueUnknown(now, m)
 	case kind == swim.NoticeJoin && (old.State == swim.Left || metaChanged):
 		c.noteChange(now)
-		c.queueNewcomer(now, m, gossip.Join, false)
+		c.queueNewMember(now, m, gossip.Join, false)
 	case kind == swim.NoticeJoin:
-		c.queueNewcomer(now, m, gossip.Suspicion, false)
+		c.queueNewMember(now, m, gossip.Suspicion, false)
 	case old.State == swim.Alive && metaChanged:
 		c.queueMetaChange(now, m)
 	default:

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// newcomerTime is how long before a member's loss its successor may have joined. Kubernetes kills a pod after 30 s.
-const newcomerTime = 45 * time.Second
+// newMemberTime is how long before a member's loss its successor may have joined. Kubernetes kills a pod after 30 s.
+const newMemberTime = 45 * time.Second
 
 // cutOffFor is how long a silent seed counts as cut off. A host that was switched off looks the same, and must not
 // leave a whole cluster with a problem for days.
@@ -23,7 +23,7 @@ func (h *Search) SeedFailed(arg string, portClosed bool) {
 // A seed that has never answered does not count, because it is no sign that a rollout has replaced the seeds.
 //
 // Any new member that restores the cluster's size counts as a successor. So the result misses a
-// split while the cluster grows, and is wrongly true if the successor joined more than newcomerTime
+// split while the cluster grows, and is wrongly true if the successor joined more than newMemberTime
 // before the loss.
 func (h *Search) SeedsCutOff(now time.Time) (cutOff bool) {
 	for i := range h.seeds {
@@ -61,7 +61,7 @@ func (h *Search) Joined(now time.Time, name string) {
 func (h *Search) established(now time.Time) int {
 	count := h.table.Live()
 	for _, a := range h.arrivals {
-		if m := h.table.Peek(a.name); m != nil && !m.Gone() && now.Sub(a.at) < newcomerTime {
+		if m := h.table.Peek(a.name); m != nil && !m.Gone() && now.Sub(a.at) < newMemberTime {
 			count--
 		}
 	}

@@ -232,7 +232,7 @@ func (r *Reconciler) AfterJoin(now time.Time) (due time.Time, ok bool) {
 
 // Soon returns the time for the exchange after a join or a return.
 func (r *Reconciler) Soon(now time.Time) time.Time {
-	return now.Add(newcomerSync + swim.RandomUpTo(r.rng, newcomerSync))
+	return now.Add(joinSyncDelay + swim.RandomUpTo(r.rng, joinSyncDelay))
 }
 
 // WantUserState lets the next regular round carry the user state, because the last ones have reached nobody.
@@ -241,8 +241,8 @@ func (r *Reconciler) WantUserState() { r.userDue = 0 }
 // Storming reports whether the rounds that Storm has asked for are still to come.
 func (r *Reconciler) Storming() bool { return r.wants(stormy) }
 
-// newcomerSync is the shortest time between the two exchanges. The longest is twice that.
-const newcomerSync = time.Second
+// joinSyncDelay is the shortest time between the two exchanges. The longest is twice that.
+const joinSyncDelay = time.Second
 
 // Keys make the update about a newcomer two to four times as long, and they do not compress. So in a join storm
 // gossip sends that update only a few times, and push/pulls fetch the rest: they carry just the keys that are missing.

@@ -29,13 +29,13 @@ type Local struct{ Value any }
 // takes some ten nanoseconds, and the encoded message would take three times the memory
 // for as long as it waits. A queue entry with an Update takes 64 bytes.
 type Update struct {
-	About       *Member // its record is encoded when the update is sent
-	From        *string // the accuser, for suspect and dead
-	Incarnation uint32
-	Kind        wire.Type // alive, suspect or dead
-	Witness     bool      // for suspect and dead: the accuser is a witness of a crash
-	ForNewcomer bool      // for alive: see wire.ForNewcomer
-	Class       Class
+	About        *Member // its record is encoded when the update is sent
+	From         *string // the accuser, for suspect and dead
+	Incarnation  uint32
+	Kind         wire.Type // alive, suspect or dead
+	Witness      bool      // for suspect and dead: the accuser is a witness of a crash
+	ForNewMember bool      // for alive: see wire.ForNewMember
+	Class        Class
 }
 
 // Class says which updates go first under load. Package gossip has the values.

@@ -123,10 +123,10 @@ func (cr *SharedMembers) Intact() bool {
 //
 // A core may add up to sharedRoom newcomers. It must not reap a member.
 type Loan struct {
-	shared    *SharedMembers
-	table     *Table
-	swaps     []swap
-	newcomers []*Member // the members that are not in the crowd
+	shared     *SharedMembers
+	table      *Table
+	swaps      []swap
+	newMembers []*Member // the members that are not in the crowd
 }
 
 // swap is a shared member together with the copy that one core has of it. While the core runs, the copy is
@@ -173,7 +173,7 @@ func (l *Loan) Resume() {
 	l.shared.running = l
 	l.swap()
 	t := l.table
-	for i, m := range l.newcomers {
+	for i, m := range l.newMembers {
 		index := l.shared.table.Len() + i
 		t.all[index] = m
 		t.names.put(t.names.hashOf(m), index)
@@ -195,15 +195,15 @@ func (cr *SharedMembers) suspend() {
 	}
 	t := l.table
 	size := cr.table.Len()
-	known := size + len(l.newcomers)
+	known := size + len(l.newMembers)
 	if t.Len() < known || t.Len() > size+sharedRoom {
 		panic("swim: a core with borrowed lists has reaped a member, or has too many newcomers")
 	}
-	l.newcomers = append(l.newcomers, t.all[known:]...)
+	l.newMembers = append(l.newMembers, t.all[known:]...)
 	if t.Len() > known {
 		l.changeOrder(known)
 	}
-	for _, m := range slices.Backward(l.newcomers) {
+	for _, m := range slices.Backward(l.newMembers) {
 		t.names.slots[t.names.slotOf(m, t.all)] = 0
 	}
 	l.swap()
@@ -215,7 +215,7 @@ func (cr *SharedMembers) suspend() {
 // old list, which other cores still use, so changeOrder removes them there.
 func (l *Loan) changeOrder(known int) {
 	t, key := l.table, ""
-	for _, m := range l.newcomers {
+	for _, m := range l.newMembers {
 		key += m.node.Name + "\n"
 	}
 	old := t.byRank()

@@ -64,8 +64,8 @@ const (
 	// A table with enoughKnown known members belongs to this cluster, even if most of its members are unknown.
 	enoughKnown = 8
 
-	// newcomerTime is how long after its first join this node gives way to a member that has its name.
-	newcomerTime = time.Minute
+	// newMemberTime is how long after its first join this node gives way to a member that has its name.
+	newMemberTime = time.Minute
 )
 
 // reconnect tries a member that has failed recently, and an older one. All members together try each one
@@ -188,11 +188,11 @@ func (c *Core) Joined(now, began time.Time) {
 	c.announce(now)
 }
 
-// WasNewcomer reports whether this node had just come to its first cluster at that time. A node
+// WasNewMember reports whether this node had just come to its first cluster at that time. A node
 // that others have joined is no newcomer.
-func (c *Core) WasNewcomer(at time.Time) bool {
+func (c *Core) WasNewMember(at time.Time) bool {
 	s := &c.search
-	return at.Sub(s.arrivedAt) < newcomerTime && !s.joinedAt.After(s.arrivedAt)
+	return at.Sub(s.arrivedAt) < newMemberTime && !s.joinedAt.After(s.arrivedAt)
 }
 
 // Recognition says what a dial has found.
