@@ -118,7 +118,7 @@ func (b *Bus) memberLoop(events iter.Seq2[memberlist.NodeEvent, error]) {
 			case err == nil && e.Event == memberlist.NodeJoin:
 				b.membersChanged(e.Node)
 			case err == nil && e.Event == memberlist.NodeLeave:
-				b.noteDeparture(e.Node)
+				b.recordDeparture(e.Node)
 				b.membersChanged()
 			default:
 				b.membersChanged()
@@ -147,8 +147,8 @@ func (b *Bus) membersChanged(joined ...*memberlist.Node) {
 	wake(b.input)
 }
 
-// noteDeparture is needed while the core has no members yet, because the first message may come from one that has left.
-func (b *Bus) noteDeparture(n *memberlist.Node) {
+// recordDeparture is needed while the core has no members yet, because the first message may come from one that has left.
+func (b *Bus) recordDeparture(n *memberlist.Node) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.core.roster.depart(time.Now(), n)

@@ -98,7 +98,7 @@ func slowOrLeft(s *source) bool { return s.slow || s.State == memberlist.StateLe
 
 // findSlowLinks returns a finding for each episode.
 func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
-	m.noteSlowLinks(now)
+	m.recordSlowLinks(now)
 	m.dropNormalLinks(now)
 	episodes := m.usual.linksByEpisode(now)
 	for _, episode := range slices.Sorted(maps.Keys(episodes)) {
@@ -107,8 +107,8 @@ func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
 	return found
 }
 
-// noteSlowLinks records the links that are above their ranges now.
-func (m *Map) noteSlowLinks(now time.Time) {
+// recordSlowLinks records the links that are above their ranges now.
+func (m *Map) recordSlowLinks(now time.Time) {
 	for l, c := range m.slowCells(now) {
 		s := cmp.Or(m.usual.slow[l], &slowLink{since: now})
 		s.Cell = c

@@ -52,8 +52,8 @@ func (b *bubbleEnd) run(t testing.TB) {
 	}
 }
 
-// noteCloseError keeps the error of a service's closer, which may explain a goroutine that is left.
-func (b *bubbleEnd) noteCloseError(err error) {
+// recordCloseError keeps the error of a service's closer, which may explain a goroutine that is left.
+func (b *bubbleEnd) recordCloseError(err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closeErrors = append(b.closeErrors, err)

@@ -113,7 +113,7 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 		for _, method := range c.closers(p) {
 			err := method.call(ctx)
 			if err != nil {
-				c.end.noteCloseError(fmt.Errorf("the %s of %s has returned: %w", method.name, p.name, err))
+				c.end.recordCloseError(fmt.Errorf("the %s of %s has returned: %w", method.name, p.name, err))
 			}
 			if timeout > 0 { // after a kill, errors are the rule
 				c.logError(p, method.name, err)

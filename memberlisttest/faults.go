@@ -136,7 +136,7 @@ func (n *Network) SetFaults(f Faults) {
 // specific one counts: first SetLink(a, b), then SetLink(a, Any), SetLink(Any, b),
 // SetLink(Any, Any) and last SetFaults. The nodes need not exist yet.
 func (n *Network) SetLink(from, to string, f Faults) {
-	n.noteNames(from, to)
+	n.recordNames(from, to)
 	n.change(func(time.Time) {
 		if n.topology.byLink == nil {
 			n.topology.byLink = make(map[linkKey]Faults)
@@ -147,7 +147,7 @@ func (n *Network) SetLink(from, to string, f Faults) {
 
 // ResetLink undoes a [Network.SetLink] with the same names.
 func (n *Network) ResetLink(from, to string) {
-	n.noteNames(from, to)
+	n.recordNames(from, to)
 	n.change(func(time.Time) { delete(n.topology.byLink, linkKey{from, to}) })
 }
 
@@ -160,7 +160,7 @@ func (n *Network) ResetLink(from, to string) {
 // until [Network.Mend] or [Network.Heal]. A stream can only be dialed while both
 // directions are open.
 func (n *Network) Cut(from, to string) {
-	n.noteNames(from, to)
+	n.recordNames(from, to)
 	n.change(func(time.Time) {
 		if n.topology.cuts == nil {
 			n.topology.cuts = make(map[linkKey]struct{})
@@ -171,7 +171,7 @@ func (n *Network) Cut(from, to string) {
 
 // Mend undoes a [Network.Cut] with the same names.
 func (n *Network) Mend(from, to string) {
-	n.noteNames(from, to)
+	n.recordNames(from, to)
 	n.change(func(time.Time) { delete(n.topology.cuts, linkKey{from, to}) })
 }
 
@@ -183,7 +183,7 @@ func (n *Network) Mend(from, to string) {
 // Partition replaces an earlier partition; without arguments it only ends it. It does not
 // change what Cut has done. A name in several groups belongs to the last of them.
 func (n *Network) Partition(groups ...[]string) {
-	n.noteNames(slices.Concat(groups...)...)
+	n.recordNames(slices.Concat(groups...)...)
 	n.change(func(time.Time) {
 		n.topology.groups = nil
 		for i, group := range groups {
@@ -215,7 +215,7 @@ func (n *Network) Heal() {
 // the node it looks as if all other nodes had stopped. The node need not exist yet.
 // In a [Cluster], Kill and Stop end the pause.
 func (n *Network) Pause(name string) {
-	n.noteNames(name)
+	n.recordNames(name)
 	n.change(func(time.Time) {
 		if n.topology.paused == nil {
 			n.topology.paused = make(map[string]struct{})
@@ -227,7 +227,7 @@ func (n *Network) Pause(name string) {
 // Resume ends a [Network.Pause]. Waiting packets are delivered and sent at once, in
 // order. To drop them instead, call [Network.DropBacklog] first.
 func (n *Network) Resume(name string) {
-	n.noteNames(name)
+	n.recordNames(name)
 	n.change(func(now time.Time) {
 		if !n.topology.isPaused(name) {
 			return
@@ -242,7 +242,7 @@ func (n *Network) Resume(name string) {
 // DropBacklog drops the packets that wait because the node is paused, in both directions,
 // and returns their number. Drops.Paused counts them.
 func (n *Network) DropBacklog(name string) int {
-	n.noteNames(name)
+	n.recordNames(name)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	dropped := 0

@@ -40,8 +40,8 @@ func (n *Network) parts(names []string) (parts [][]string) {
 	return parts
 }
 
-// noteNames remembers the names in a fault, which may be mistyped.
-func (n *Network) noteNames(names ...string) {
+// recordNames remembers the names in a fault, which may be mistyped.
+func (n *Network) recordNames(names ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, name := range names {

@@ -138,7 +138,7 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 		return 0, err
 	}
 	f.failure.note(layer.Of(f.list).Problems, failure, f.list.NumMembers() <= 1)
-	f.readiness.NoteLookups(failure)
+	f.readiness.RecordLookups(failure)
 	f.remember(isMember)
 	f.names = len(slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !resolve.IsName(arg) }))
 	missing := f.due(isMember)

@@ -43,17 +43,17 @@ func openFile(path string, compactAt int, rejoinAfterLeave bool, log *logs.Logge
 	return f, nil
 }
 
-func (s *Serf) noteInSnapshot(fx *core.Effects) {
+func (s *Serf) recordInSnapshot(fx *core.Effects) {
 	s.snapshot.WatchClocks(s.core.Times())
 	for _, change := range fx.Changes {
-		noteMember(s.snapshot, EventType(change.Kind), change.Member.Name, change.Member.Address())
+		recordMember(s.snapshot, EventType(change.Kind), change.Member.Name, change.Member.Address())
 	}
 	for _, name := range fx.Abandoned {
 		s.snapshot.Gone(name, false)
 	}
 }
 
-func noteMember(f *snapshot.File, event EventType, name, addr string) {
+func recordMember(f *snapshot.File, event EventType, name, addr string) {
 	switch event {
 	case EventMemberJoin, EventMemberUpdate:
 		f.Alive(name, addr)

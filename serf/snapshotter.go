@@ -46,7 +46,7 @@ func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logg
 	drained := make(chan struct{})
 	s.loops.Go(func() {
 		defer close(drained)
-		s.noteLoop(in, outCh, shutdownCh)
+		s.recordLoop(in, outCh, shutdownCh)
 	})
 	s.loops.Go(func() {
 		// The clock of the program does not say when it changes.
@@ -57,26 +57,26 @@ func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logg
 	return in, s, nil
 }
 
-// noteLoop ends when stop is closed and the events that waited then are noted.
-func (s *Snapshotter) noteLoop(in <-chan Event, out chan<- Event, stop <-chan struct{}) {
+// recordLoop ends when stop is closed and the events that waited then are noted.
+func (s *Snapshotter) recordLoop(in <-chan Event, out chan<- Event, stop <-chan struct{}) {
 	for {
 		select {
 		case e := <-in:
-			s.note(e, out)
+			s.record(e, out)
 		case <-stop:
 			for range len(in) {
-				s.note(<-in, out)
+				s.record(<-in, out)
 			}
 			return
 		}
 	}
 }
 
-func (s *Snapshotter) note(e Event, out chan<- Event) {
+func (s *Snapshotter) record(e Event, out chan<- Event) {
 	switch e := e.(type) {
 	case MemberEvent:
 		for _, m := range e.Members {
-			noteMember(s.file, e.Type, m.Name, m.Address())
+			recordMember(s.file, e.Type, m.Name, m.Address())
 		}
 	case UserEvent:
 		s.raise(message.Times{Event: uint64(e.LTime)})

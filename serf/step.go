@@ -67,7 +67,7 @@ func (s *Serf) settle(now time.Time, fx *core.Effects) {
 		s.dropped[string(d.Reason)] += uint64(d.Count)
 	}
 	if s.snapshot != nil {
-		s.noteInSnapshot(fx)
+		s.recordInSnapshot(fx)
 	}
 	if !s.delivering && s.core.HasEvent() && s.callbacks.Enter() {
 		s.delivering, s.takenAt = true, now

@@ -16,7 +16,7 @@ func (s *Server) recordLoop(records *wait.Latest[*swim.Node]) {
 		}
 		for _, n := range records.Take() {
 			if s.members.showsFailed(n.Name) {
-				s.noteHidden((*memberlist.Node)(n))
+				s.recordHidden((*memberlist.Node)(n))
 			}
 		}
 	}
@@ -29,8 +29,8 @@ func (m *members) showsFailed(name string) bool {
 	return r != nil && r.last().state == memberlist.StateDead
 }
 
-// noteHidden takes the address and the tags of such a member, the cause of its crash, or its leave.
-func (s *Server) noteHidden(n *memberlist.Node) {
+// recordHidden takes the address and the tags of such a member, the cause of its crash, or its leave.
+func (s *Server) recordHidden(n *memberlist.Node) {
 	m := s.describe(n)
 	why, known := s.list.Explain(n.Name)
 	s.members.mu.Lock()

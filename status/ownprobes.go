@@ -68,7 +68,7 @@ func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 		select {
 		case e := <-ended:
 			p := memberlist.Probe{At: time.Now(), Node: e.Node, Result: e.Result, RTT: e.RTT}
-			if slow := s.noteProbe(p); slow != nil && check == nil && s.o.SlowLinks {
+			if slow := s.recordProbe(p); slow != nil && check == nil && s.o.SlowLinks {
 				check = slow
 				repeat = time.After(time.Second)
 			}
@@ -91,8 +91,8 @@ func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 	}
 }
 
-// noteProbe counts a probe, and adds it to its member's record. It returns a recheck if the way has just become slow.
-func (s *Server) noteProbe(p memberlist.Probe) *recheck {
+// recordProbe counts a probe, and adds it to its member's record. It returns a recheck if the way has just become slow.
+func (s *Server) recordProbe(p memberlist.Probe) *recheck {
 	s.probes.add(p)
 	s.members.mu.Lock()
 	defer s.members.mu.Unlock()

@@ -87,17 +87,17 @@ func (r *reporter) started(conf *Config, encrypted bool) {
 
 func (r *reporter) loop() {
 	for second := time.Tick(time.Second); r.driver.sleep(r.driver.toReport, second); {
-		var notes []core.Note
+		var events []core.Note
 		var dropped int
 		r.driver.step(func(c *core.Core) {
-			notes, dropped = c.Notes()
-			for _, n := range notes {
+			events, dropped = c.Events()
+			for _, n := range events {
 				if n.Kind == core.NewView {
 					r.changes = append(r.changes[max(0, len(r.changes)+1-maxChanges):], n.Change)
 				}
 			}
 		})
-		for _, n := range notes {
+		for _, n := range events {
 			r.note(n)
 		}
 		dropped += int(r.dropped.Swap(0))

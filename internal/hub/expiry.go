@@ -39,22 +39,22 @@ func (t *Trust) reportTo(problems *problem.List) {
 	t.own.problems = problems
 	t.own.mu.Unlock()
 	if t.files != nil {
-		t.noteOwn(t.files.cert.Load())
+		t.recordOwn(t.files.cert.Load())
 	} else if !t.renews() {
-		t.noteOwn(&t.conf.Certificates[0])
+		t.recordOwn(&t.conf.Certificates[0])
 	}
 }
 
-// noting wraps a callback that supplies this node's certificate.
-func noting[Request any](t *Trust, get func(Request) (*tls.Certificate, error)) func(Request) (*tls.Certificate, error) {
+// recordingOwn wraps a callback that supplies this node's certificate.
+func recordingOwn[Request any](t *Trust, get func(Request) (*tls.Certificate, error)) func(Request) (*tls.Certificate, error) {
 	return func(r Request) (*tls.Certificate, error) {
 		cert, err := get(r)
-		t.noteOwn(cert)
+		t.recordOwn(cert)
 		return cert, err
 	}
 }
 
-func (t *Trust) noteOwn(cert *tls.Certificate) {
+func (t *Trust) recordOwn(cert *tls.Certificate) {
 	now := t.conf.Time()
 	own := &t.own
 	own.mu.Lock()
@@ -69,7 +69,7 @@ func (t *Trust) noteOwn(cert *tls.Certificate) {
 		own.chain = chainOf(shown, roots, now)
 		own.early = len(own.chain) > 0 && now.Before(own.chain[0].NotBefore)
 	}
-	note := func(what string, c *x509.Certificate) {
+	record := func(what string, c *x509.Certificate) {
 		e := problem.Expiry{What: what, Until: c.NotAfter, Notice: logs.CertificateWarning}
 		overdue := min(e.Notice, c.NotAfter.Sub(c.NotBefore)/overdueDivisor)
 		if t.renews() && c.NotAfter.Sub(now) > overdue {
@@ -78,10 +78,10 @@ func (t *Trust) noteOwn(cert *tls.Certificate) {
 		own.problems.SetExpiry(e)
 	}
 	if len(own.chain) > 0 {
-		note(problem.TLS, own.chain[0])
+		record(problem.TLS, own.chain[0])
 	}
 	if len(own.chain) > 1 {
-		note(problem.TLSAuthority, firstToExpire(own.chain[1:]))
+		record(problem.TLSAuthority, firstToExpire(own.chain[1:]))
 	}
 }
 

@@ -53,8 +53,8 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 		askCallbackFirst(t.conf)
 	}
 	if t.renews() {
-		t.conf.GetCertificate = noting(t, t.conf.GetCertificate)
-		t.conf.GetClientCertificate = noting(t, t.conf.GetClientCertificate)
+		t.conf.GetCertificate = recordingOwn(t, t.conf.GetCertificate)
+		t.conf.GetClientCertificate = recordingOwn(t, t.conf.GetClientCertificate)
 	}
 	return t, nil
 }

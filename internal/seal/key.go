@@ -65,7 +65,7 @@ func NewRingKey(secret []byte) (*RingKey, error) {
 	return k, nil
 }
 
-func (k *RingKey) noteChosen() {
+func (k *RingKey) recordChosen() {
 	now := time.Now()
 	k.chosen.Store(&now)
 }

@@ -48,7 +48,7 @@ func (k *Ring) Set(keys [][]byte) error {
 			}
 		}
 		if len(old) > 0 && old[0] != ring[0] {
-			ring[0].noteChosen()
+			ring[0].recordChosen()
 		}
 		return ring, nil
 	})
@@ -73,7 +73,7 @@ func (k *Ring) Use(key []byte) error {
 			return nil, ErrNotInRing
 		}
 		used := ring[i]
-		used.noteChosen()
+		used.recordChosen()
 		return slices.Insert(slices.Delete(ring, i, i+1), 0, used), nil
 	})
 }

@@ -38,7 +38,7 @@ type expiredWaits struct {
 	twice   bool // the one before it was less than waitPause earlier
 }
 
-func (w *expiredWaits) note() {
+func (w *expiredWaits) record() {
 	if !w.inBurst {
 		*w = expiredWaits{inBurst: true, last: time.Now(), twice: w.recent()}
 	}
@@ -157,7 +157,7 @@ func (b *Inbox) readsAhead() bool {
 		// On a goroutine of its own, because the reader may hold a lock that the program's logger needs.
 		b.life.Work(func() { b.report.Log.Write(logs.MembersWaited, limit, unseen.Name) })
 	}
-	q.expiredWaits.note()
+	q.expiredWaits.record()
 	return true
 }
 

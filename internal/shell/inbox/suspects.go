@@ -28,14 +28,14 @@ type suspect struct {
 // A worker that debounces by 5 s reads twice if it is woken again meanwhile, the second time up to 10 s after that event.
 const reactionTime = 10 * time.Second
 
-func (s *suspects) noteEvent() {
+func (s *suspects) recordEvent() {
 	s.events++
 	s.lastEvent = time.Now()
 	s.readsAtEvent = s.reads
 }
 
-// note records a notice that is published.
-func (s *suspects) note(n *swim.Notice) {
+// record records a notice that is published.
+func (s *suspects) record(n *swim.Notice) {
 	name := n.Node.Name
 	if n.Node.State != swim.Suspect {
 		delete(s.byName, name)
@@ -51,7 +51,7 @@ func (s *suspects) note(n *swim.Notice) {
 	if n.Node.State == swim.Suspect {
 		s.reads++ // the event itself has shown a suspect
 	}
-	s.noteEvent()
+	s.recordEvent()
 }
 
 // needsEvent reports whether n is a refutation that the program must be told of.

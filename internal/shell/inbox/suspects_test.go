@@ -34,7 +34,7 @@ func TestWhichRefutationsAreEvents(t *testing.T) {
 				case "wait":
 					time.Sleep(reactionTime)
 				default:
-					v.suspects.note(&n)
+					v.suspects.record(&n)
 				}
 			}
 			for name, n := range notices {
@@ -53,7 +53,7 @@ func TestDebouncedWorkerGetsASuspectBack(t *testing.T) {
 		var v view
 		publish := func(kind swim.NoticeKind, name string, state swim.State) {
 			n := notice(kind, name, state)
-			v.suspects.note(&n)
+			v.suspects.record(&n)
 		}
 		publish(swim.NoticeJoin, "b", swim.Alive)
 		publish(swim.NoticeJoin, "c", swim.Alive)

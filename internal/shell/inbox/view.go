@@ -30,7 +30,7 @@ func (v *view) publish(n *swim.Notice, hideSuspicions bool) bool {
 	if !hideSuspicions && v.suspects.needsEvent(n) {
 		return false
 	}
-	v.suspects.note(n)
+	v.suspects.record(n)
 	v.roster.Publish(n.Was, n.Node, rand.IntN)
 	if n.Node.Gone() {
 		delete(v.byName, n.Node.Name)
@@ -52,7 +52,7 @@ func (v *view) publish(n *swim.Notice, hideSuspicions bool) bool {
 func (v *view) subscribed() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.suspects.noteEvent()
+	v.suspects.recordEvent()
 }
 
 // Reserve allocates room for a list of n nodes.

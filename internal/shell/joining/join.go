@@ -106,7 +106,7 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 		errs = append(errs, &f.Failure)
 	}
 	if len(existing) > 0 { // the first node of a cluster has no address to join
-		j.NoteJoin(errs)
+		j.RecordJoin(errs)
 	}
 	return joined, failures
 }

@@ -65,9 +65,9 @@ func (j *Joiner) UntilShutdown(ctx context.Context) (context.Context, context.Ca
 // on that.
 var ErrNobodyElse = errors.New("joining has found no other member")
 
-// NoteJoin keeps for Status why this node is still alone after an attempt to join. The inbox
+// RecordJoin keeps for Status why this node is still alone after an attempt to join. The inbox
 // clears the error when another member appears.
-func (j *Joiner) NoteJoin(failures []error) {
+func (j *Joiner) RecordJoin(failures []error) {
 	if len(failures) == 0 {
 		failures = []error{ErrNobodyElse}
 	}

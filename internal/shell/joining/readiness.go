@@ -87,8 +87,8 @@ func (r *ReadyWait) Balancers(members int, isMember map[string]bool) (found []st
 	return found
 }
 
-// NoteLookups follows the look-ups of a round. failure is the error of the source.
-func (r *ReadyWait) NoteLookups(failure error) {
+// RecordLookups follows the look-ups of a round. failure is the error of the source.
+func (r *ReadyWait) RecordLookups(failure error) {
 	timedOut := resolve.TimedOut(failure) || r.node.readiness.dnsFailed.Load()
 	r.awaitsDNS = timedOut && time.Now().Before(r.dnsDeadline)
 }

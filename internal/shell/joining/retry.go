@@ -40,7 +40,7 @@ func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 	others, members := j.withoutMembers(d.To, found)
 	clusterOfOne := !members && len(others) == 0 && j.IsOnlySeed()
 	if members || clusterOfOne {
-		j.NoteJoin(nil)
+		j.RecordJoin(nil)
 	}
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	others = others[:min(len(others), seedTries)]
@@ -52,7 +52,7 @@ func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 			err = j.pushPull.ValidateAndMerge(remote)
 			if err == nil {
 				j.driver.Step(func(s *core.Core, _ time.Time) { resident.Tell(s, d.To.Host) })
-				j.NoteJoin(nil)
+				j.RecordJoin(nil)
 				return j.inbox.UserState(remote.UserState(), true), true
 			}
 		}
@@ -126,7 +126,7 @@ func (j *Joiner) NotFound(d swim.Dial, at any, err error) {
 	case d.Peek && !j.inbox.Alone(): // a node that has members does not need an old seed
 		j.report.Log.Write(logs.JoinFailed, at, err)
 	default:
-		j.NoteJoin([]error{&Failure{Address: d.To.Host, Unresolved: at == nil, Err: err}})
+		j.RecordJoin([]error{&Failure{Address: d.To.Host, Unresolved: at == nil, Err: err}})
 		if j.report.HasJoined() && (at == nil || isDown(err)) { // seeds restart; Status tells if none is left
 			j.report.Log.Write(logs.JoinFailed, at, err)
 			return

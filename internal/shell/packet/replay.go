@@ -100,7 +100,7 @@ func (r *Reader) dispatchUnproven(kind wire.Type, body []byte) {
 		r.addToBatch(kind, body) // cannot fail: isTimeless has decoded it
 	}
 	if kind == wire.TypeDead {
-		r.noteLeave(body)
+		r.attachLeave(body)
 	}
 	isProbe := kind == wire.TypePing || kind == wire.TypeAck
 	if !isProbe || r.pings >= packetPings {
@@ -115,8 +115,8 @@ func (r *Reader) dispatchUnproven(kind wire.Type, body []byte) {
 	r.unprovenProbes = append(r.unprovenProbes, in)
 }
 
-// noteLeave adds a dead message to the pings before it, if it is the leave message of their sender.
-func (r *Reader) noteLeave(body []byte) {
+// attachLeave adds a dead message to the pings before it, if it is the leave message of their sender.
+func (r *Reader) attachLeave(body []byte) {
 	var d wire.Dead
 	if _, err := d.Decode(body); err != nil || !bytes.Equal(d.Node, d.From) {
 		return

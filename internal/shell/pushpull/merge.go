@@ -143,7 +143,7 @@ func (e *Exchanger) Merge(remote *Remote) {
 		return true
 	})
 	remote.nodes = nil
-	e.noteMerge()
+	e.recordMerge()
 	if len(ownPart) > 0 {
 		e.driver.Step(func(s *core.Core, now time.Time) { s.TellOfMerger(now, ownPart) })
 	}
@@ -157,8 +157,8 @@ func (e *Exchanger) portOf(port uint16) uint16 {
 	return port
 }
 
-// noteMerge follows the last part of a merge. The first one that leaves this node with another member is its join.
-func (e *Exchanger) noteMerge() {
+// recordMerge follows the last part of a merge. The first one that leaves this node with another member is its join.
+func (e *Exchanger) recordMerge() {
 	if e.firstMerge.Load() == nil && !driver.Get(e.driver, (*core.Core).Alone) {
 		e.firstMerge.CompareAndSwap(nil, backport.New(e.inbox.Delivered()))
 	}

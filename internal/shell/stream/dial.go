@@ -136,7 +136,7 @@ func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire
 		r.err = errNoConnection
 	}
 	typed := sockets.TypeDialError(r.err)
-	s.noteDial(to, request, typed)
+	s.observeDial(to, request, typed)
 	if request == wire.TypePushPull { // SendReliable returns the transport's error as it is
 		r.err = typed
 	}

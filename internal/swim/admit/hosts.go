@@ -49,10 +49,10 @@ type hosts struct {
 // push/pull.
 const maxHostReads = 1 << 23
 
-// NoteHost learns from the ping of the member at known whether addresses are translated. Anybody can forge
+// ObserveHost learns from the ping of the member at known whether addresses are translated. Anybody can forge
 // such a ping. So one other host is only accepted as a member's. After a second one, this node
 // accepts updates from all hosts.
-func (g *Gate) NoteHost(now time.Time, from *swim.Endpoint, known netip.AddrPort) {
+func (g *Gate) ObserveHost(now time.Time, from *swim.Endpoint, known netip.AddrPort) {
 	h := &g.hosts
 	switch host := from.Addr.Addr(); {
 	case !host.IsValid():

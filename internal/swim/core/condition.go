@@ -46,13 +46,13 @@ func (c *Core) Condition(now time.Time) Condition {
 // IsOnlySeed reports whether this node is alone, and each of its seeds stands for itself: a cluster of one.
 func (c *Core) IsOnlySeed() bool { return c.Alone() && c.heal.OnlyOwnSeeds() }
 
-// noteOwnDeath keeps for Explain that a member has declared this node dead, once for each incarnation. This node may
+// recordOwnDeath keeps for Explain that a member has declared this node dead, once for each incarnation. This node may
 // have refuted already, if the suspicion waited in the same socket buffer.
-func (c *Core) noteOwnDeath(now time.Time, incarnation uint32, from string) {
+func (c *Core) recordOwnDeath(now time.Time, incarnation uint32, from string) {
 	known := func(e swim.Evidence) bool { return e.Kind == swim.EvidenceDeclared && uint32(e.N) == incarnation }
 	byAnotherMember := from != c.p.Name && len(from) <= swim.MaxNameLen
 	if !c.leaving && byAnotherMember && !slices.ContainsFunc(historyOf(c.self).evidence, known) {
-		c.note(now, c.self, swim.Evidence{Kind: swim.EvidenceDeclared, From: from, N: int(incarnation)})
+		c.recordEvidence(now, c.self, swim.Evidence{Kind: swim.EvidenceDeclared, From: from, N: int(incarnation)})
 	}
 }
 

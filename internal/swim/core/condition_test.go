@@ -14,13 +14,13 @@ import (
 
 func TestOwnDeathIsNotedOnceForEachIncarnation(t *testing.T) {
 	s, now := loneCore(nil)
-	s.noteOwnDeath(now, 1, "b")
-	s.noteOwnDeath(now, 1, "c")
-	s.noteOwnDeath(now, 2, s.p.Name)
-	s.noteOwnDeath(now, 2, strings.Repeat("x", swim.MaxNameLen+1))
-	s.noteOwnDeath(now, 2, "d")
+	s.recordOwnDeath(now, 1, "b")
+	s.recordOwnDeath(now, 1, "c")
+	s.recordOwnDeath(now, 2, s.p.Name)
+	s.recordOwnDeath(now, 2, strings.Repeat("x", swim.MaxNameLen+1))
+	s.recordOwnDeath(now, 2, "d")
 	s.Leave(now)
-	s.noteOwnDeath(now, 3, "e")
+	s.recordOwnDeath(now, 3, "e")
 	var accusers []string
 	for _, e := range historyOf(s.self).evidence {
 		if e.Kind == swim.EvidenceDeclared {
@@ -108,7 +108,7 @@ func TestNodeIsAliveSinceItWasLastDeclaredDead(t *testing.T) {
 	} {
 		v := gossipingViewer(3)
 		v.now = v.now.Add(time.Second)
-		v.note(v.now, v.self, swim.Evidence{Kind: swim.EvidenceRefuted, N: 1})
+		v.recordEvidence(v.now, v.self, swim.Evidence{Kind: swim.EvidenceRefuted, N: 1})
 		tt.input(v)
 		if why, _ := v.Explain(v.now, "m0"); why.Since.Equal(v.now) != tt.died {
 			t.Errorf("%s: %+v", name, why)

@@ -99,7 +99,7 @@ func (c *Core) startCrashCheck(now time.Time, m *member, broken bool) {
 		return
 	}
 	if broken {
-		c.note(now, m, swim.Evidence{Kind: swim.EvidenceWireBroken})
+		c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceWireBroken})
 	}
 	a := &crashCheck{incarnation: m.Incarnation(), broken: broken, tried: now}
 	c.crashChecks.active = append(c.crashChecks.active, a)
@@ -355,7 +355,7 @@ func (c *Core) reportCrash(now time.Time, m *member) {
 	if sp.refused {
 		evidence, trace = swim.EvidenceRefused, swim.TraceRefused
 	}
-	c.note(now, m, swim.Evidence{Kind: evidence, N: seen})
+	c.recordEvidence(now, m, swim.Evidence{Kind: evidence, N: seen})
 	c.trace(swim.TraceEvent{Kind: trace, Node: m.Name(), N: seen})
 }
 
@@ -374,7 +374,7 @@ func (a *crashCheck) onAck(c *Core, now time.Time, _ *swim.Message) {
 	if !a.broken {
 		return
 	}
-	c.note(now, a.member, swim.Evidence{Kind: swim.EvidenceAck, D: now.Sub(a.began)})
+	c.recordEvidence(now, a.member, swim.Evidence{Kind: swim.EvidenceAck, D: now.Sub(a.began)})
 	if a.refusals > 0 || a.resumed || a.paused {
 		return
 	}

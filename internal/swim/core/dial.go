@@ -66,7 +66,7 @@ func (c *Core) endDial(now time.Time, id swim.DialID, result dialResult) {
 	case swim.DialPing:
 		if ok {
 			c.health.AnsweredOverStream(now)
-			c.noteReception(now)
+			c.observeReception(now)
 		}
 		d.handler.onDialed(c, now, result)
 	case swim.DialPushPull:

@@ -136,7 +136,7 @@ func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 	} else {
 		end = end.Add(wait)
 	}
-	c.note(now, m, swim.Evidence{Kind: swim.EvidenceLastLook, D: end.Sub(now)})
+	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceLastLook, D: end.Sub(now)})
 	c.timers.Set(now, &sp.timer, end)
 	c.timers.Set(now, &final.timer, now.Add(final.streamAfter(c)))
 	return true
@@ -224,7 +224,7 @@ func (l *finalProbe) onAck(c *Core, now time.Time, _ *swim.Message) {
 func (c *Core) restartSuspicion(now time.Time, m *member, answered time.Time) {
 	sp := detailsOf(m).suspicion
 	c.trace(swim.TraceEvent{Kind: swim.TraceSpared, Node: m.Name()})
-	c.note(now, m, swim.Evidence{Kind: swim.EvidenceSpared})
+	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceSpared})
 	if roomAbove(now, m.Incarnation()) >= refuteRoom { // otherwise m may be unable to refute yet
 		sp.spared++
 	}

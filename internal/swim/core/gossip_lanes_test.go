@@ -85,7 +85,7 @@ func TestSilentMemberStopsOnlyItsOwnLane(t *testing.T) {
 
 func TestLanesFeedNoOverload(t *testing.T) {
 	for name, trouble := range map[string]func(*Core, time.Time){
-		"late probes":       func(s *Core, _ time.Time) { s.health.NoteLag(time.Second) },
+		"late probes":       func(s *Core, _ time.Time) { s.health.ObserveLag(time.Second) },
 		"bad health":        func(s *Core, _ time.Time) { s.adjustHealth(1) },
 		"slow transport":    func(s *Core, now time.Time) { s.WriteWasSlow(now, time.Second) },
 		"failing transport": (*Core).WriteFailed,

@@ -13,9 +13,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// noteChange counts a metadata change or a return of a known member, and begins the load if it is time. For unknown members
+// countChange counts a metadata change or a return of a known member, and begins the load if it is time. For unknown members
 // see queueUnknown.
-func (c *Core) noteChange(now time.Time) {
+func (c *Core) countChange(now time.Time) {
 	c.endLoadIfOver(now)
 	if !c.pacer.Changed(now) {
 		return

@@ -109,12 +109,12 @@ func (c *Core) queueAlive(now time.Time, m *member) {
 
 // queueMetaChange queues the message that m, which was alive, has new metadata.
 func (c *Core) queueMetaChange(now time.Time, m *member) {
-	c.noteChange(now)
+	c.countChange(now)
 	c.queueUrgent(now, update{Kind: wire.TypeAlive, Class: gossip.MetaChange, About: m, Incarnation: m.Incarnation()}, 0)
 }
 
 // queueUnknown queues the update about m, whose name was not in the table. Above ManyMembers, gossip cannot
-// send each newcomer of a mass start as often as other updates. So there a newcomer counts as a change: see noteChange.
+// send each newcomer of a mass start as often as other updates. So there a newcomer counts as a change: see countChange.
 // And a node that joins gossips none of the table, because that would take minutes. Comparisons bring what a member misses.
 func (c *Core) queueUnknown(now time.Time, m *member) {
 	if c.merge.running && c.merge.origin.silent {
@@ -123,7 +123,7 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 	switch {
 	case !m.Record().ReadsShort(): // v0.7.0 does not compare
 	case c.table.Live() > swim.ManyMembers:
-		c.noteChange(now)
+		c.countChange(now)
 	case c.table.Live() == swim.FewMembers+1:
 		c.planSooner(now) // the comparisons that follow a join were not possible in the small table
 	}

@@ -9,9 +9,9 @@ import (
 
 // This file acts on what package health decides.
 
-// noteReception notes that a message has arrived. If this node was deaf, it gives the
+// observeReception notes that a message has arrived. If this node was deaf, it gives the
 // other members the lost time back.
-func (c *Core) noteReception(now time.Time) {
+func (c *Core) observeReception(now time.Time) {
 	outOfTouch := c.checkContact(now)
 	if lost, wasIsolated := c.health.Received(now); wasIsolated {
 		c.endCrashChecks()
@@ -73,7 +73,7 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 		return false
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TraceWithheld, Node: m.Name()})
-	c.note(now, m, swim.Evidence{Kind: swim.EvidenceWithheld})
+	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceWithheld})
 	return true
 }
 
@@ -110,7 +110,7 @@ func (c *Core) checkPause(now time.Time) {
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TracePaused, D: late})
 	if c.self != nil {
-		c.note(now, c.self, swim.Evidence{Kind: swim.EvidencePaused, D: late})
+		c.recordEvidence(now, c.self, swim.Evidence{Kind: swim.EvidencePaused, D: late})
 	}
 	c.adjustHealth(1)
 	c.health.Paused(late)
@@ -162,7 +162,7 @@ func (c *Core) extendDeadlines(now time.Time, lost time.Duration) {
 	for _, m := range c.table.All() {
 		r := detailsOf(m)
 		if r.probe != nil || r.suspicion != nil {
-			c.note(now, m, swim.Evidence{Kind: swim.EvidencePaused, D: lost})
+			c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidencePaused, D: lost})
 		}
 		if p := r.probe; p != nil && !c.health.ProbeRestartsExhausted() {
 			p.giveUp(c)

@@ -20,7 +20,7 @@ func TestASuspicionIsPutOffWithinBounds(t *testing.T) {
 		if !sp.timer.At().After(now) {
 			t.Fatalf("a deaf node ends a suspicion at %v, due at %v", sp.timer.At(), now)
 		}
-		s.noteReception(now)
+		s.observeReception(now)
 		if got, want := sp.deadline().Sub(due), min(time.Duration(i)*deafFor, maxPutOff*sp.min); got != want {
 			t.Fatalf("deaf for %d times %v, the suspicion was put off by %v, want %v", i, deafFor, got, want)
 		}

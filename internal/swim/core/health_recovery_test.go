@@ -45,9 +45,9 @@ func TestProbeOfASuspectHoldsUpFewRounds(t *testing.T) {
 
 func TestFailedProbesLowerTheLagOnceInABackOff(t *testing.T) {
 	s, now := starvedCore()
-	s.health.NoteNoAck(now)
+	s.health.ObserveNoAck(now)
 	once := lagOf(s)
-	s.health.NoteNoAck(now.Add(s.health.BackOff() - 1))
+	s.health.ObserveNoAck(now.Add(s.health.BackOff() - 1))
 	if once >= maxLag*s.p.ProbeInterval || lagOf(s) != once {
 		t.Errorf("the lag is %v after one failed probe, and %v after two", once, lagOf(s))
 	}
@@ -70,7 +70,7 @@ func TestRecoveryTakesThreeTimelyAcksInARow(t *testing.T) {
 			if rtt == pause {
 				s.health.Paused(time.Second)
 			} else {
-				s.health.NoteAck(rtt, false)
+				s.health.ObserveAck(rtt, false)
 			}
 		}
 		if s.health.Starved() != tt.starved {
@@ -83,8 +83,8 @@ func TestRecoveryEndsTheLongWaits(t *testing.T) {
 	s, now := starvedCore()
 	s.startProbe(now, s.table.Named("m5"))
 	p := detailsOf(s.table.Named("m5")).probe
-	s.health.NoteAck(time.Millisecond, false)
-	s.health.NoteAck(time.Millisecond, false)
+	s.health.ObserveAck(time.Millisecond, false)
+	s.health.ObserveAck(time.Millisecond, false)
 	sp := declareDead(s, p.sent)
 	s.timers.Remove(&s.rounds[roundGossip])
 	s.wakeGossip(p.sent)
@@ -123,7 +123,7 @@ func runLate(s *Core, began time.Time, done func() bool) time.Duration {
 	now := began
 	for !done() && now.Sub(began) < time.Minute {
 		now = s.NextDeadline().Add(time.Second)
-		s.noteReception(now)
+		s.observeReception(now)
 		s.Expire(now)
 	}
 	return now.Sub(began)
@@ -214,7 +214,7 @@ func TestSilenceProvesNoCrashAfterAPause(t *testing.T) {
 		t.Error("an alarm without evidence has outlasted two pauses")
 	}
 	for range 30 {
-		b.noteReception(b.now)
+		b.observeReception(b.now)
 		b.pass(100 * time.Millisecond)
 	}
 	if m.Gone() || b.crashChecks.about(m) != nil {

@@ -172,7 +172,7 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 
 	mayBeRestart := d.signedByKnownKey() && !d.newer && !moved
 	if mayBeRestart && d.got.started > knownStart(m, d.have) {
-		c.noteLaterStart(m, d.got.started)
+		c.recordLaterStart(m, d.got.started)
 	}
 
 	switch {
@@ -255,9 +255,9 @@ func (c *Core) latestStart(m *member, have credential) uint32 {
 	return knownStart(m, have)
 }
 
-// noteLaterStart handles a new process of m whose incarnation is not above that of the former one. From now on replays of
+// recordLaterStart handles a new process of m whose incarnation is not above that of the former one. From now on replays of
 // the former process do not count. An accusation makes the new one raise its incarnation.
-func (c *Core) noteLaterStart(m *member, started uint32) {
+func (c *Core) recordLaterStart(m *member, started uint32) {
 	editHistory(m).laterStart = started
 	if !m.Gone() {
 		c.sendTo(m, appendSuspect(c.fx.Buf, m, c.p.Name))
@@ -277,8 +277,8 @@ func isAsIn(m *member, a *wire.Alive) bool {
 	return a.Incarnation == m.Incarnation() && bytes.Equal(a.Meta, m.Record().Meta) && bytes.HasPrefix(a.Vsn, m.Record().Vsn())
 }
 
-// noteKey is called before a record of m is stored. It reports a change of m's key, and forgets m's leave message.
-func (c *Core) noteKey(m *member, vsn []byte) {
+// observeKey is called before a record of m is stored. It reports a change of m's key, and forgets m's leave message.
+func (c *Core) observeKey(m *member, vsn []byte) {
 	if have := c.credentialOf(foreignVersions(m)); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.State() != swim.Left {
 		c.trace(swim.TraceEvent{Kind: swim.TraceNewKey, Node: m.Name()})
 	}

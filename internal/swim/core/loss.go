@@ -112,7 +112,7 @@ func (c *Core) isLossy(m *member) bool { return c.loss.Holds(m.Name()) }
 
 func (c *Core) hideLossy(now time.Time, m *member, r wire.LossReport) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceLossy, Node: r.Node, From: r.By, N: r.Percent})
-	c.note(now, m, swim.Evidence{Kind: swim.EvidenceLossy, From: r.By, N: r.Percent})
+	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceLossy, From: r.By, N: r.Percent})
 	if !m.Gone() {
 		c.notifyLeave(now, m, asDead(m.Record()), m.Record())
 		editDetails(m, func(r details) details { r.hidden = true; return r })
@@ -121,7 +121,7 @@ func (c *Core) hideLossy(now time.Time, m *member, r wire.LossReport) {
 
 func (c *Core) showRecovered(now time.Time, m *member) {
 	if c.awaitsAnswer(m) { // otherwise flap damping holds m too
-		c.note(now, m, swim.Evidence{Kind: swim.EvidenceShown})
+		c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceShown})
 		c.show(m)
 	}
 }

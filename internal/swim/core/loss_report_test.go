@@ -52,7 +52,7 @@ func (v *viewer) reportLoss(name string, percent int) *swim.Effects {
 // runChecks lets time pass, in which the checked members answer all pings or none. onStream ends their streams.
 func (v *viewer) runChecks(d time.Duration, answer bool, onStream func(swim.DialID)) (told []string, all swim.Effects) {
 	for end := v.now.Add(d); v.now.Before(end); v.now = v.now.Add(10 * time.Millisecond) {
-		v.noteReception(v.now)
+		v.observeReception(v.now)
 		v.Expire(v.now)
 		fx := v.effects()
 		all.Notices, all.Trace = append(all.Notices, fx.Notices...), append(all.Trace, fx.Trace...)

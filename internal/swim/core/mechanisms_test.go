@@ -220,20 +220,20 @@ func TestEvidenceIsBounded(t *testing.T) {
 	}
 	first := insert("first")
 	for i := range maxEvidence + 5 {
-		s.note(now, first, swim.Evidence{N: i})
+		s.recordEvidence(now, first, swim.Evidence{N: i})
 	}
 	if got := historyOf(first).evidence; len(got) != maxEvidence || got[0].N != 5 {
 		t.Errorf("%d pieces, from %d on", len(got), got[0].N)
 	}
 	for i := range maxExplained - 1 {
-		s.note(now, insert(fmt.Sprint(i)), swim.Evidence{})
+		s.recordEvidence(now, insert(fmt.Sprint(i)), swim.Evidence{})
 	}
 	if len(s.explained) != maxExplained || len(historyOf(first).evidence) == 0 {
 		t.Fatalf("%d members with evidence, %d pieces about the first", len(s.explained), len(historyOf(first).evidence))
 	}
 	for range 2 {
-		s.note(now, insert("one more"), swim.Evidence{})
-		s.note(now, first, swim.Evidence{})
+		s.recordEvidence(now, insert("one more"), swim.Evidence{})
+		s.recordEvidence(now, first, swim.Evidence{})
 	}
 	with := 0
 	for _, m := range s.table.All() {

@@ -81,7 +81,7 @@ type history struct {
 	versions        []byte           // read with foreignVersions
 	signed          *signed          // read with signedOf
 
-	laterStart uint32 // see noteLaterStart
+	laterStart uint32 // see recordLaterStart
 	forgotten  bool   // the program has forgotten the member since it died
 }
 

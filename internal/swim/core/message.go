@@ -10,7 +10,7 @@ import (
 
 // Handle handles a message from another node.
 func (c *Core) Handle(now time.Time, m *swim.Message) {
-	c.noteReception(now)
+	c.observeReception(now)
 	switch m.Type {
 	case wire.TypePing:
 		ack := len(c.fx.Datagrams)

@@ -52,7 +52,7 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 			f.Timer.Value = holdTimer{f}
 			c.timers.Set(now, &f.Timer, now.Add(hold))
 			c.trace(swim.TraceEvent{Kind: swim.TraceHeld, Node: m.Name(), D: hold})
-			c.note(now, m, swim.Evidence{Kind: swim.EvidenceHeld, D: hold})
+			c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceHeld, D: hold})
 			return
 		}
 	}
@@ -77,7 +77,7 @@ func (t holdTimer) onTimer(c *Core, now time.Time) {
 		c.timers.Set(now, &f.Timer, now.Add(c.damping.HoldAgain(now, f)))
 		return
 	}
-	c.note(now, m, swim.Evidence{Kind: swim.EvidenceShown})
+	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceShown})
 	c.show(m)
 }
 
@@ -122,8 +122,8 @@ func asDead(r *swim.Record) *swim.Record {
 	return dead
 }
 
-// note adds a piece of evidence about m.
-func (c *Core) note(now time.Time, m *member, e swim.Evidence) {
+// recordEvidence adds a piece of evidence about m.
+func (c *Core) recordEvidence(now time.Time, m *member, e swim.Evidence) {
 	e.At = now
 	h := editHistory(m)
 	if len(h.evidence) == 0 {

@@ -43,7 +43,7 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, ping *wire.Ping, a
 		return
 	}
 	d.Checksum = member.Record().ReadsChecksum()
-	c.gate.NoteHost(now, from, d.To.Addr)
+	c.gate.ObserveHost(now, from, d.To.Addr)
 	c.pingedByMember(now)
 	if !ping.Bare { // otherwise it is no probe, and would displace probes in the log
 		c.logPing(now, member, ping.SeqNo)

@@ -30,7 +30,7 @@ func lagOf(s *Core) time.Duration { return s.health.Patience() * 2 / 3 }
 // setLag lets so many acks take d that the lag is d.
 func setLag(s *Core, d time.Duration) {
 	for range 100 {
-		s.health.NoteLag(d)
+		s.health.ObserveLag(d)
 	}
 }
 
@@ -183,7 +183,7 @@ func answerOthers(s *Core, now time.Time, d time.Duration) time.Time {
 	for end := now.Add(d); now.Before(end); {
 		for _, m := range s.table.All() {
 			if p := detailsOf(m).probe; p != nil && m.Name() != "m0" {
-				s.noteReception(now)
+				s.observeReception(now)
 				s.handleAck(now, &swim.Message{Received: now, From: m.Endpoint(), Ack: wire.Ack{SeqNo: p.seq}})
 			}
 		}
@@ -265,7 +265,7 @@ func TestPauseStarvesANodeWithTwoMembers(t *testing.T) {
 // In a mass start, a node may know two members of many, so that no helper and no confirmation can correct it.
 func TestLateAcksStarveANodeThatHasJustStarted(t *testing.T) {
 	s, _ := crowdedCore(2, nil)
-	s.health.NoteLag(s.p.ProbeTimeout)
+	s.health.ObserveLag(s.p.ProbeTimeout)
 	if !s.health.Starved() {
 		t.Error("the first ack is late, and the node is not starved")
 	}
@@ -390,12 +390,12 @@ func TestLateAcksStopExtraProbes(t *testing.T) {
 
 func TestLagFadesSlowlyWhileAMemberIsSuspect(t *testing.T) {
 	s, now := laggingCore(4*time.Second, nil)
-	s.health.NoteLag(0)
+	s.health.ObserveLag(0)
 	if lagOf(s) != 3*time.Second {
 		t.Errorf("the lag is %v after a quick ack", lagOf(s))
 	}
 	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
-	s.health.NoteLag(0)
+	s.health.ObserveLag(0)
 	if lagOf(s) != 3*time.Second*15/16 {
 		t.Errorf("the lag is %v after another one, with a suspect", lagOf(s))
 	}

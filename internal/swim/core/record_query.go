@@ -130,7 +130,7 @@ func (q *recordQuery) onAck(c *Core, now time.Time, in *swim.Message) {
 			c.ownRecordShown(now, m, a)
 		}
 	case !c.p.Identity.Require:
-		c.noteKey(m, nil)
+		c.observeKey(m, nil)
 		c.setVersions(now, m, nil)
 		if hearsay != nil {
 			c.handleAlive(now, hearsay)

@@ -10,7 +10,7 @@ import (
 // MayMerge takes a table of one entry for that of a new node, also from another cluster.
 func TestSilentNodeDoesNotLookAlone(t *testing.T) {
 	s, now := crowdedCore(5, nil)
-	s.noteReception(now)
+	s.observeReception(now)
 	entries := s.EntriesToSend(now.Add(time.Minute), nil)
 	if len(entries) != s.table.Len() || entries[0].Node.State != swim.Alive {
 		t.Fatalf("%d entries of %d, and the first is %v", len(entries), s.table.Len(), entries[0].Node.State)
@@ -24,7 +24,7 @@ func TestSilentNodeDoesNotLookAlone(t *testing.T) {
 
 func TestComparisonAfterASilenceMarksMembers(t *testing.T) {
 	s, now := crowdedCore(5, nil)
-	s.noteReception(now)
+	s.observeReception(now)
 	entries := s.AppendEntries(nil)
 	s.MarkStale(now.Add(time.Minute), entries)
 	if e := entries[1]; e.Node.State != swim.Suspect || e.Incarnation != 0 {
@@ -34,10 +34,10 @@ func TestComparisonAfterASilenceMarksMembers(t *testing.T) {
 
 func TestRoundAfterASilenceCarriesTheUserState(t *testing.T) {
 	s, now := crowdedCore(5, nil)
-	s.noteReception(now)
+	s.observeReception(now)
 	now = now.Add(5 * time.Minute)
 	s.reconcile.Begin(now, false) // it reaches nobody
-	s.noteReception(now)
+	s.observeReception(now)
 	if d, _ := s.reconcile.Begin(now.Add(2*time.Second), false); !d.User {
 		t.Error("it does not")
 	}
@@ -55,7 +55,7 @@ func TestLeaverStaysMarkedIfAMergeOvertakesTheAcks(t *testing.T) {
 			stale.HeardOf(living.Name())
 			stale.Acked(seq)
 		}
-		s.noteReception(now)
+		s.observeReception(now)
 		for i, e := range s.EntriesForLoneNode(now) {
 			isLeaver := i == 1
 			if isLeaver != (e.Node.State == swim.Suspect) {

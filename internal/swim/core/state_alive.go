@@ -94,7 +94,7 @@ func (c *Core) addNewMember(now time.Time, a *wire.Alive) {
 		return
 	}
 	c.keepSuspectable(now, a)
-	c.reconcile.NoteReturn(a)
+	c.reconcile.ObserveReturn(a)
 	// c.unknown can serve every newcomer, because alive replaces it at once.
 	c.unknown = swim.Record{Node: swim.Node{Name: string(a.Node), State: swim.Dead}}
 	m := c.table.Insert(&c.unknown, 0, now)
@@ -116,7 +116,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	returned := c.heal.SeeksAt(a.Node, swim.AddrPort(a.Addr, port)) // then it has answered before
 	c.takeIncarnation(now, m, a)
 	if old.Wired() && (old.State != swim.Alive || !metaChanged) {
-		c.wires.noteRefutation(now, m)
+		c.wires.recordRefutation(now, m)
 	}
 	sameStatus := old.State == swim.Alive && !metaChanged && flags == old.Flags
 	if sameStatus && sameAddressAndVersions(old, a, port) {
@@ -163,7 +163,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.queueChangedRecord(now, m, old, kind, metaChanged)
 	if moved && was != nil {
 		// Many programs ignore updates, because in hashicorp/memberlist an address changes only between a leave and a join.
-		c.note(now, m, swim.Evidence{Kind: swim.EvidenceMoved})
+		c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceMoved})
 		c.notifyLeave(now, m, asDead(was), was)
 		kind, was = swim.NoticeJoin, nil
 	}
@@ -193,12 +193,12 @@ func (c *Core) endChecks(now time.Time, m *member) {
 func (c *Core) takeIncarnation(now time.Time, m *member, a *wire.Alive) {
 	c.table.SetIncarnation(m, a.Incarnation)
 	if m.State() != swim.Alive && historyOf(m).evidence != nil {
-		c.note(now, m, swim.Evidence{Kind: swim.EvidenceRefuted, From: m.Name(), N: int(a.Incarnation)})
+		c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceRefuted, From: m.Name(), N: int(a.Incarnation)})
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TraceAlive})
 	c.loss.Refuted(now, m)
 	c.setLossTimer(now)
-	c.noteKey(m, a.Vsn)
+	c.observeKey(m, a.Vsn)
 	keepForeignVersions(m, a.Vsn)
 }
 
@@ -225,7 +225,7 @@ func (c *Core) queueChangedRecord(now time.Time, m *member, old *swim.Record, ki
 	case old == &c.unknown:
 		c.queueUnknown(now, m)
 	case kind == swim.NoticeJoin && (old.State == swim.Left || metaChanged):
-		c.noteChange(now)
+		c.countChange(now)
 		c.queueNewMember(now, m, gossip.Join, false)
 	case kind == swim.NoticeJoin:
 		c.queueNewMember(now, m, gossip.Suspicion, false)

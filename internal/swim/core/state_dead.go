@@ -19,7 +19,7 @@ func (c *Core) declareDead(now time.Time, m *member, crashed bool) {
 	if crashed {
 		c.reportCrash(now, m)
 	} else if !sp.declaredDead {
-		c.note(now, m, swim.Evidence{Kind: swim.EvidenceExpired, N: len(sp.confirmers)})
+		c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceExpired, N: len(sp.confirmers)})
 		c.trace(swim.TraceEvent{Kind: swim.TraceSuspicionFail, Node: m.Name(), N: len(sp.confirmers), Wanted: sp.k})
 	}
 	if !sp.declaredDead {
@@ -56,7 +56,7 @@ func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort
 		return
 	}
 	if m == c.self {
-		c.noteOwnDeath(now, d.Incarnation, string(d.From))
+		c.recordOwnDeath(now, d.Incarnation, string(d.From))
 	}
 	if d.Incarnation < m.Incarnation() {
 		c.handleOutdatedMsg(now, m, d.From)
@@ -129,7 +129,7 @@ func (c *Core) handleRemoteDead(now time.Time, m *member, incarnation uint32, fr
 		sp = c.beginSuspicion(now, m, from, false)
 	}
 	sp.declaredDead, sp.declaredBy = true, from
-	c.note(now, m, swim.Evidence{Kind: swim.EvidenceDeclared, From: from})
+	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceDeclared, From: from})
 	if detailsOf(m).unheard {
 		sp.max = sp.min
 		c.awaitEnd(now, m)
@@ -147,7 +147,7 @@ func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 	if state == swim.Left {
 		kind = swim.EvidenceLeft
 	}
-	c.note(now, m, swim.Evidence{Kind: kind})
+	c.recordEvidence(now, m, swim.Evidence{Kind: kind})
 	editHistory(m).forgotten = false
 	c.notifyLeave(now, m, n, was)
 	editDetails(m, func(r details) details { r.hidden = false; return r })
@@ -179,7 +179,7 @@ func (c *Core) deadAgain(now time.Time, m *member, incarnation uint32, from stri
 		n := m.Record().Copy()
 		n.State = swim.Left
 		was := c.table.Correct(m, n)
-		c.heal.NoteLeaver(now, m)
+		c.heal.RecordLeaver(now, m)
 		c.forgive(n.Name)
 		c.notify(swim.NoticeChanged, m, was)
 	}

@@ -35,7 +35,7 @@ func TestRefutationIsFetchedFromAMemberThatAnswersOnlyTCP(t *testing.T) {
 	} {
 		s, now, m := withSlowMember()
 		s.p.PushPullInterval = time.Minute
-		s.note(now.Add(-tt.ackAge), m, swim.Evidence{Kind: swim.EvidenceStreamOK})
+		s.recordEvidence(now.Add(-tt.ackAge), m, swim.Evidence{Kind: swim.EvidenceStreamOK})
 		for i := range tt.suspicions {
 			s.handleSuspect(now, &wire.Suspect{Incarnation: i + 1, Node: []byte("m1"), From: []byte("m2")})
 		}
@@ -66,7 +66,7 @@ func TestProbeThatOnlyTCPAnswersFetchesTheRefutationAndProlongsTheNext(t *testin
 func TestOverloadedNodeFetchesNoRefutation(t *testing.T) {
 	s, now, m := withSlowMember()
 	s.p.PushPullInterval = time.Minute
-	s.note(now, m, swim.Evidence{Kind: swim.EvidenceStreamOK})
+	s.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceStreamOK})
 	s.adjustHealth(1)
 	s.health.Paused(2 * time.Second)
 	accuseAll(s, now, 1)

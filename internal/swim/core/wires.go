@@ -261,8 +261,8 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 	}
 }
 
-// noteRefutation records on the wires to m that m has refuted: see WireEnded.
-func (ws *wiring) noteRefutation(now time.Time, m *member) {
+// recordRefutation records on the wires to m that m has refuted: see WireEnded.
+func (ws *wiring) recordRefutation(now time.Time, m *member) {
 	for _, w := range ws.ends {
 		if w.member == m {
 			w.refuted = now

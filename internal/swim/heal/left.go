@@ -21,8 +21,8 @@ const (
 	leaverTime = 24 * time.Hour
 )
 
-// NoteLeaver remembers m, which is gone, if it has left.
-func (h *Search) NoteLeaver(now time.Time, m *table.Member) {
+// RecordLeaver remembers m, which is gone, if it has left.
+func (h *Search) RecordLeaver(now time.Time, m *table.Member) {
 	h.forgetLeaver(m.Name())
 	if m.State() != swim.Left {
 		return

@@ -14,7 +14,7 @@ func TestLeaversAreBounded(t *testing.T) {
 	h := New(&p, members, nil)
 	leave := func(name string) *table.Member {
 		m := members.Insert(&swim.Record{Node: swim.Node{Name: name, State: swim.Left}}, 1, now)
-		h.NoteLeaver(now, m)
+		h.RecordLeaver(now, m)
 		return m
 	}
 	leave("rebooting")
@@ -40,8 +40,8 @@ func TestLatestLeaveCounts(t *testing.T) {
 	h, now := loneSearch()
 	m := h.join(now, "b", 2)
 	h.table.Set(m, &swim.Record{Node: swim.Node{Name: "b", State: swim.Left}}, now)
-	h.NoteLeaver(now.Add(-time.Hour), m)
-	h.NoteLeaver(now, m)
+	h.RecordLeaver(now.Add(-time.Hour), m)
+	h.RecordLeaver(now, m)
 	if at := h.GoneAt("b"); !at.Equal(now) || len(h.Left(now)) != 1 {
 		t.Errorf("%q, at %v", h.Left(now), at)
 	}

@@ -382,7 +382,7 @@ func (h *Search) SeedTried(now time.Time, arg string, ok bool) {
 // MemberGone begins the search at the seeds where m was. m counts as the resident of its address if it has
 // ever answered this node. If m was the last other member, this node tries all seeds soon.
 func (h *Search) MemberGone(now time.Time, m *table.Member) {
-	h.NoteLeaver(now, m)
+	h.RecordLeaver(now, m)
 	at := m.Addr()
 	alone := h.alone()
 	for i := range h.seeds {

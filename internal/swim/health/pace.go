@@ -15,7 +15,7 @@ import (
 //   - A round starts no probe while that of the last round waits for an ack which is not late yet.
 //   - If the patience exceeds ProbeInterval, the node backs off: probes are further apart, and helpers and
 //     looks get more time.
-//   - Three timely acks in a row end all of that: see NoteAck.
+//   - Three timely acks in a row end all of that: see ObserveAck.
 //
 //	rounds   │     │     │     │     │     │
 //	probes   ├──────ack  ├─────────ack     ├─ack
@@ -25,10 +25,10 @@ import (
 
 // pace is what the last probes have shown about the speed of acks.
 type pace struct {
-	lag  time.Duration // the recent round trips: see NoteLag
+	lag  time.Duration // the recent round trips: see ObserveLag
 	most time.Duration // the highest BackOff so far; for the checks of simulations
 
-	samples uint8 // calls of NoteLag, firstSamples at most
+	samples uint8 // calls of ObserveLag, firstSamples at most
 	paused  bool  // this process has paused, and has not recovered yet: see Starved
 
 	// The round trips of the last direct acks, the newest first. acks says how many came after the last pause.
@@ -37,7 +37,7 @@ type pace struct {
 
 	pauses    uint8     // since the last answer to a probe, however late: see ProbeRestartsExhausted
 	backedOff bool      // see TakeRecovery
-	lowered   time.Time // see NoteNoAck
+	lowered   time.Time // see ObserveNoAck
 
 	// The last probes that have ended without any answer, the oldest first. If their acks still come, round
 	// trips take longer than probes last, and nothing else would show that.
@@ -52,19 +52,19 @@ type sentPing struct {
 const (
 	maxLag       = 6  // bounds pace.lag, in ProbeIntervals
 	firstSamples = 10 // probes that a node needs to tell a slow link from a lack of processor time
-	recoveryAcks = 3  // see NoteAck
+	recoveryAcks = 3  // see ObserveAck
 	maxRestarts  = 8  // see ProbeRestartsExhausted
 	skipCycle    = 3  // see SkipsRound
 
-	lagFallDivisor = 4 // one sample lowers the lag by this part of it at most: see NoteLag
+	lagFallDivisor = 4 // one sample lowers the lag by this part of it at most: see ObserveLag
 	suspectSlowing = 4 // the lag falls this many times slower while a member is suspect
 	indirectSteps  = 4 // the steps of an ack through a helper: see Grace
 )
 
-// NoteLag notes how long an ack has taken, or this process has not run; d is 0 for a probe without an ack. The lag falls by
+// ObserveLag notes how long an ack has taken, or this process has not run; d is 0 for a probe without an ack. The lag falls by
 // a quarter at most, because a starved process serves some packets at once. While a member is suspect, it falls by a
 // sixteenth, because then the overload may go on for others. It rises in bounded steps, so that one long pause delays few probes.
-func (h *Health) NoteLag(d time.Duration) {
+func (h *Health) ObserveLag(d time.Duration) {
 	lag := h.pace.lag
 	fall := lag / lagFallDivisor
 	if h.table.Count(swim.Suspect) > 0 {
@@ -76,17 +76,17 @@ func (h *Health) NoteLag(d time.Duration) {
 	h.pace.backedOff = h.pace.backedOff || h.BackOff() > 0
 }
 
-// NoteAck notes the round trip of a direct ack. expected says that its sender usually takes as long. Such an ack does not
+// ObserveAck notes the round trip of a direct ack. expected says that its sender usually takes as long. Such an ack does not
 // raise the lag, because one distant member is no overload, and must not delay the probes of the others.
 //
 // An overload ends with recoveryAcks timely acks in a row, without a pause between them.
-// The gradual fall of NoteLag alone would take minutes, because a node with a long lag probes rarely.
-func (h *Health) NoteAck(rtt time.Duration, expected bool) {
+// The gradual fall of ObserveLag alone would take minutes, because a node with a long lag probes rarely.
+func (h *Health) ObserveAck(rtt time.Duration, expected bool) {
 	p := &h.pace
 	if expected {
 		rtt = min(rtt, p.lag)
 	}
-	h.NoteLag(rtt)
+	h.ObserveLag(rtt)
 	copy(p.recent[1:], p.recent[:])
 	p.recent[0] = rtt
 	p.acks = min(p.acks+1, recoveryAcks)
@@ -114,12 +114,12 @@ func (h *Health) TakeRecovery() bool {
 // to their end. Otherwise a process that keeps pausing would never accuse a silent member.
 func (h *Health) ProbeRestartsExhausted() bool { return h.pace.pauses > maxRestarts }
 
-// NoteNoAck lowers the lag after a probe without an ack, but only once in each BackOff. Such a probe
+// ObserveNoAck lowers the lag after a probe without an ack, but only once in each BackOff. Such a probe
 // does not show that an overload has ended, so probing more often must not end the protection sooner.
-func (h *Health) NoteNoAck(now time.Time) {
+func (h *Health) ObserveNoAck(now time.Time) {
 	if now.Sub(h.pace.lowered) >= h.BackOff() {
 		h.pace.lowered = now
-		h.NoteLag(0)
+		h.ObserveLag(0)
 	}
 }
 
@@ -194,7 +194,7 @@ func (h *Health) StrayAck(received time.Time, seq uint32) {
 	for i, ping := range h.pace.unanswered {
 		if ping.seq == seq && seq != 0 {
 			h.pace.unanswered[i] = sentPing{}
-			h.NoteAck(received.Sub(ping.sent), false)
+			h.ObserveAck(received.Sub(ping.sent), false)
 		}
 	}
 }
@@ -227,7 +227,7 @@ func (h *Health) Grace(late time.Duration) time.Duration {
 // Paused notes that this process has not run for d.
 func (h *Health) Paused(d time.Duration) {
 	h.lastAnswer = h.lastAnswer.Add(d) // the pause is no silence of the others
-	h.NoteLag(d)
+	h.ObserveLag(d)
 	h.pace.paused, h.pace.samples = true, firstSamples // the pause explains the lag
 	h.pace.acks = 0
 	h.pace.pauses = min(h.pace.pauses+1, maxRestarts+1)

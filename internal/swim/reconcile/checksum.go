@@ -58,11 +58,11 @@ func (r *Reconciler) Probed(now time.Time, theirs uint32) (difference uint32) {
 		return 0
 	}
 	difference = 1 + (own^theirs)%maxDifference
-	r.mismatch.note(now, difference)
+	r.mismatch.record(now, difference)
 	return difference
 }
 
-func (m *mismatch) note(now time.Time, difference uint32) {
+func (m *mismatch) record(now time.Time, difference uint32) {
 	if m.since.IsZero() {
 		m.since = now
 	}
@@ -75,7 +75,7 @@ func (m *mismatch) note(now time.Time, difference uint32) {
 // says that it has begun none since the last equal checksum.
 func (r *Reconciler) Differs(now time.Time, difference uint32) (repair, first bool) {
 	m := &r.mismatch
-	m.note(now, difference)
+	m.record(now, difference)
 	wait := max(m.wait, r.p.ProbeInterval/2)
 	lasts := now.Sub(m.sameSince) >= wait || now.Sub(m.since)/changingWait >= wait
 	if !lasts || r.Checksum() == 0 {

@@ -47,9 +47,9 @@ func (r *Reconciler) HasTombstone(name []byte, incarnation uint32) bool {
 	return ok && g.name == string(name) && incarnation <= g.incarnation
 }
 
-// NoteReturn forgets all tombstones if a newcomer is a member that was buried. A partition may have healed, or many
+// ObserveReturn forgets all tombstones if a newcomer is a member that was buried. A partition may have healed, or many
 // members restart, and each of them would have to refute.
-func (r *Reconciler) NoteReturn(a *wire.Alive) {
+func (r *Reconciler) ObserveReturn(a *wire.Alive) {
 	if r.tombstones != nil && r.HasTombstone(a.Node, a.Incarnation) {
 		r.tombstones = nil
 	}

@@ -117,7 +117,7 @@ func (f *File) Alive(name, addr string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.left && f.state.Alive[name] != addr && !strings.ContainsAny(name, "\n\x00") { // such a name could forge lines
-		f.note(keyAlive + ": " + name + " " + addr)
+		f.record(keyAlive + ": " + name + " " + addr)
 	}
 }
 
@@ -129,9 +129,9 @@ func (f *File) Gone(name string, failed bool) {
 	if f.left || addr == "" {
 		return
 	}
-	f.note(keyNotAlive + ": " + name)
+	f.record(keyNotAlive + ": " + name)
 	if failed {
-		f.note(keyFailed + ": " + name + " " + addr)
+		f.record(keyFailed + ": " + name + " " + addr)
 	}
 }
 
@@ -140,16 +140,16 @@ func (f *File) SetClocks(now message.Times) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	was := f.state.Clocks
-	f.noteClock(keyClock, was.Member, now.Member)
-	f.noteClock(keyEventClock, was.Event, now.Event)
+	f.recordClock(keyClock, was.Member, now.Member)
+	f.recordClock(keyEventClock, was.Event, now.Event)
 	if !f.left || f.rejoinAfterLeave { // the next cluster may count from 1, and must be able to ask at once
-		f.noteClock(keyQueryClock, was.Query, now.Query)
+		f.recordClock(keyQueryClock, was.Query, now.Query)
 	}
 }
 
-func (f *File) noteClock(key string, was, now uint64) {
+func (f *File) recordClock(key string, was, now uint64) {
 	if now != was {
-		f.note(fmt.Sprint(key, ": ", now))
+		f.record(fmt.Sprint(key, ": ", now))
 	}
 }
 
@@ -158,11 +158,11 @@ func (f *File) Leave() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.left = true
-	f.note(lineLeave)
+	f.record(lineLeave)
 }
 
-// note applies a line and keeps it for Flush. f.mu must be held.
-func (f *File) note(line string) {
+// record applies a line and keeps it for Flush. f.mu must be held.
+func (f *File) record(line string) {
 	f.state.apply(line, f.rejoinAfterLeave)
 	f.touch()
 	f.pending = append(append(f.pending, line...), '\n')

@@ -63,7 +63,7 @@ func (s *State) apply(line string, rejoinAfterLeave bool) bool {
 	case keyFailed:
 		name, ok := move(value, s.Alive, s.Failed)
 		if ok {
-			s.noteFailure(name)
+			s.recordFailure(name)
 		}
 		return ok
 	case keyNotAlive:
@@ -91,8 +91,8 @@ func (s *State) failedNames() (names []string) {
 	return names
 }
 
-// noteFailure makes name the newest of the failed members.
-func (s *State) noteFailure(name string) {
+// recordFailure makes name the newest of the failed members.
+func (s *State) recordFailure(name string) {
 	s.failures = slices.DeleteFunc(s.failedNames(), func(old string) bool { return old == name })
 	s.failures = append(s.failures, name)
 	if len(s.failures) > maxFailed {

@@ -28,7 +28,7 @@ type checker struct {
 	views     map[[2]uint64]*state.State // by epoch and number
 	holders   map[string][]*host         // all that have held the key
 	last      map[keyOfEpoch]holder
-	notes     map[NoteKind]int
+	notes     map[EventKind]int
 	leaders   int
 	unleased  int // jobs whose lease ended
 	cutDrains int // jobs whose lease ended during a planned handover
@@ -47,7 +47,7 @@ type holder struct {
 
 func newChecker() checker {
 	return checker{keys: []string{state.Leadership, "a", "b", "c", "d", "e", "f", "g"}, breaches: map[string]int{},
-		views: map[[2]uint64]*state.State{}, holders: map[string][]*host{}, last: map[keyOfEpoch]holder{}, notes: map[NoteKind]int{}}
+		views: map[[2]uint64]*state.State{}, holders: map[string][]*host{}, last: map[keyOfEpoch]holder{}, notes: map[EventKind]int{}}
 }
 
 func (w *world) breach(what string) {
@@ -58,7 +58,7 @@ func (w *world) breach(what string) {
 }
 
 func (w *world) check(h *host) {
-	notes, _ := h.Notes()
+	notes, _ := h.Events()
 	for _, n := range notes {
 		w.notes[n.Kind]++
 		if n.Kind == RaftFailed {

@@ -49,7 +49,7 @@ func TestEffectsOfARenewal(t *testing.T) {
 			"old jobs drain":     func(*group) { r.Acked = 4 },
 			"a late application": func(g *group) { r.Flags, r.Member = wire.Ready, g.p["b"].record },
 			"the new rules":      func(g *group) { g.s.Rules = state.StandbyRules },
-			"earlier crashes":    func(g *group) { g.noteFailures([]string{"b", "b"}) },
+			"earlier crashes":    func(g *group) { g.recordFailures([]string{"b", "b"}) },
 		},
 		"": {
 			"an old view":    func(*group) { r.Acked, r.Rev = 4, 4 },
@@ -74,7 +74,7 @@ func TestEffectsOfARenewal(t *testing.T) {
 		g.co.renewals, g.co.runAt, g.co.partial.View = nil, g.now+time.Hour, 6
 	}, effects, map[string]when{
 		"ready run":           {"an application": asItIs},
-		"probation ready run": {"a crash loop": func(g *group) { g.noteFailures([]string{"x", "x"}) }},
+		"probation ready run": {"a crash loop": func(g *group) { g.recordFailures([]string{"x", "x"}) }},
 		"": {
 			"not ready":   func(*group) { r.Flags = 0 },
 			"no record":   func(*group) { r.Member = nil },
@@ -92,11 +92,11 @@ func TestWhoIsAdmitted(t *testing.T) {
 			"unfit":          func(g *group) { g.p["x"].unfit = true },
 			"an old release": func(g *group) { g.p["x"].old = true },
 			"on standby":     func(g *group) { g.p["x"].standby = true },
-			"one crash":      func(g *group) { g.noteFailures([]string{"x"}) },
+			"one crash":      func(g *group) { g.recordFailures([]string{"x"}) },
 			"past probation": func(g *group) { g.crashes["x"] = crash{g.now, true} },
 			"a crash long after the first": func(g *group) {
 				g.crashes["x"] = crash{until: g.now}
-				g.noteFailures([]string{"x"})
+				g.recordFailures([]string{"x"})
 			},
 			"on standby, to an empty view": func(g *group) { g.p["x"].standby, g.s.Members, g.s.Outgoing = true, nil, g.s.Seats },
 		},
@@ -109,7 +109,7 @@ func TestWhoIsAdmitted(t *testing.T) {
 			"on standby beside an old release": func(g *group) { g.p["x"].standby, g.p["e"].old = true, true },
 			"on probation":                     func(g *group) { g.crashes["x"], g.p["e"].standby = crash{g.now + 1, true}, true },
 			"its predecessor fails again": func(g *group) {
-				g.noteFailures([]string{"e"})
+				g.recordFailures([]string{"e"})
 				g.p["x"].name, g.p["e"].reportedGone = "e", true
 			},
 		},
@@ -118,11 +118,11 @@ func TestWhoIsAdmitted(t *testing.T) {
 
 func TestRestartProlongsAProbationEvenInAFullList(t *testing.T) {
 	g := newGroup("abc")
-	g.noteFailures([]string{"x", "x"})
+	g.recordFailures([]string{"x", "x"})
 	for i := range state.MaxMembers - 1 {
 		g.crashes[name(i)] = g.crashes["x"]
 	}
-	g.noteFailures([]string{"y"})
+	g.recordFailures([]string{"y"})
 	g.now += 9 * testLease
 	g.addApplicant()
 	g.now += 9 * testLease

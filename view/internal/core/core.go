@@ -134,19 +134,19 @@ func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 func (c *Core) needsWrite() bool { return c.dirty && c.gate.writing == nil }
 
 // Pending reports whether Take and Notes have something to return.
-func (c *Core) Pending() (take, notes bool) {
-	return c.needsWrite() || len(c.outbox)+len(c.gate.freed) > 0, len(c.notes) > 0
+func (c *Core) Pending() (take, events bool) {
+	return c.needsWrite() || len(c.outbox)+len(c.gate.freed) > 0, len(c.events) > 0
 }
 
 // Wrote takes the result of a write. After an error the voter stands still until a write succeeds, so no other
 // member learns what the file lacks.
 func (c *Core) Wrote(err error) {
 	if (err == nil) != (c.writeErr == nil) {
-		c.note(Note{Kind: Wrote, Err: err})
+		c.emit(Note{Kind: Wrote, Err: err})
 	}
 	c.writeTook = min(c.now-c.writeAt, maxWriteAllowance(c.outline.Lease))
 	if c.writeTook > slowWriteTime(c.outline.Lease) {
-		c.note(Note{Kind: SlowWrite, Took: c.now - c.writeAt})
+		c.emit(Note{Kind: SlowWrite, Took: c.now - c.writeAt})
 	}
 	c.writeErr = err
 	c.outbox = append(c.gate.wrote(err), c.outbox...)
@@ -212,7 +212,7 @@ func (c *Core) withVoter(f func(*voter)) {
 		c.dirty = true
 		c.outbox = nil
 		c.gate.later = nil
-		c.note(Note{Kind: RaftFailed, Err: err, Restored: c.restored && !errors.As(err, new(runtime.Error))})
+		c.emit(Note{Kind: RaftFailed, Err: err, Restored: c.restored && !errors.As(err, new(runtime.Error))})
 		c.restored = false
 	}
 }

@@ -63,7 +63,7 @@ func TestVoterThatLosesItsStateSendsNothingUnwritten(t *testing.T) {
 
 func TestDroppedMessagesAreCounted(t *testing.T) {
 	outcomes(t, asItIs, func(g *group) int {
-		_, dropped := g.Notes()
+		_, dropped := g.Events()
 		return dropped
 	}, map[int]when{1: {
 		"damaged": func(g *group) { g.Handle(&wire.Message{Kind: wire.Raft, Epoch: g.epoch, ToDisk: g.self.Disk}) },

@@ -15,8 +15,8 @@ type crash struct {
 	loops bool          // the name has failed twice within crashLoopTime
 }
 
-// noteFailures takes the members that a view has expelled.
-func (n *node) noteFailures(names []string) {
+// recordFailures takes the members that a view has expelled.
+func (n *node) recordFailures(names []string) {
 	maps.DeleteFunc(n.crashes, func(_ string, c crash) bool { return c.until <= n.now })
 	for _, name := range names {
 		if _, again := n.crashes[name]; again || len(n.crashes) < state.MaxMembers {
@@ -25,10 +25,10 @@ func (n *node) noteFailures(names []string) {
 	}
 }
 
-// noteRestart begins the probation of a name anew, if it has one.
-func (n *node) noteRestart(name string) {
+// recordRestart begins the probation of a name anew, if it has one.
+func (n *node) recordRestart(name string) {
 	if n.onProbation(name, false) {
-		n.noteFailures([]string{name})
+		n.recordFailures([]string{name})
 	}
 }
 

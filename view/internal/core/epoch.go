@@ -29,7 +29,7 @@ func (c *Core) hello() *wire.Message {
 func (c *Core) handleHello(m *wire.Message) {
 	if m.Epoch > max(c.epoch, micros(c.wall+maxAhead)) {
 		c.founder.refused = report{m, c.now}
-		c.note(Note{Kind: EpochRefused, Epoch: m.Epoch, Name: m.From})
+		c.emit(Note{Kind: EpochRefused, Epoch: m.Epoch, Name: m.From})
 		return
 	}
 	if m.Epoch != c.epoch && m.Has(wire.Leaving) && m.Outline.Size == 0 {
@@ -38,11 +38,11 @@ func (c *Core) handleHello(m *wire.Message) {
 	olderStillRuns := m.Epoch < c.epoch && m.Has(wire.Call|wire.Leased)
 	rivalEpoch := m.Epoch > c.epoch || olderStillRuns
 	if rivalEpoch && m.Outline.Number > 0 && c.member.served() {
-		c.note(Note{Kind: EpochsMet, Epoch: m.Epoch, Name: m.From})
+		c.emit(Note{Kind: EpochsMet, Epoch: m.Epoch, Name: m.From})
 	}
 	if m.Epoch > c.epoch {
 		c.adopt(m.Epoch, m.Outline)
-		c.note(Note{Kind: EpochJoined, Epoch: m.Epoch, Name: m.From})
+		c.emit(Note{Kind: EpochJoined, Epoch: m.Epoch, Name: m.From})
 	}
 	if m.Epoch == c.epoch {
 		c.remember(m.Outline)
@@ -87,7 +87,7 @@ func (c *Core) found(size int) {
 	aboveOldTokens := c.epoch + c.outline.Number + unknownViews
 	c.adopt(max(micros(c.wall), aboveOldTokens)+spread, &first.Outline)
 	c.voter = newVoter(&c.node, seat.ID, log)
-	c.note(Note{Kind: EpochFounded, Epoch: c.epoch})
+	c.emit(Note{Kind: EpochFounded, Epoch: c.epoch})
 }
 
 func micros(d time.Duration) uint64 { return uint64(max(0, d.Microseconds())) }

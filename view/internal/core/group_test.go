@@ -55,7 +55,7 @@ func newGroup(names string) *group {
 		views: []*state.State{g.s}, settled: state.Settlement{View: 5}, record: g.s.Leader, coordinator: "a",
 		leaseEnd: c.now + testLease, answered: c.now, renewAt: c.now + testLease,
 	}
-	c.outbox, c.notes, c.dirty = nil, nil, false
+	c.outbox, c.events, c.dirty = nil, nil, false
 	return g
 }
 
@@ -79,8 +79,8 @@ func outcomes[T comparable](t *testing.T, prepare func(*group), ask func(*group)
 	}
 }
 
-func (g *group) noted(kind NoteKind) bool {
-	return slices.ContainsFunc(g.notes, func(n Note) bool { return n.Kind == kind })
+func (g *group) noted(kind EventKind) bool {
+	return slices.ContainsFunc(g.events, func(n Note) bool { return n.Kind == kind })
 }
 
 func (g *group) lastSent() *wire.Message { return g.outbox[len(g.outbox)-1].Message }

@@ -60,7 +60,7 @@ func TestWhatEndsAJob(t *testing.T) {
 	for _, want := range []int{1, 0} {
 		g.Advance(Time{testLease, testLease})
 		if got := g.Unleased(); len(got) != want || !g.noted(Lapsed) || g.DrainLimit() != second {
-			t.Errorf("after the lease: %q, %+v, %v to drain", got, g.notes, g.DrainLimit())
+			t.Errorf("after the lease: %q, %+v, %v to drain", got, g.events, g.DrainLimit())
 		}
 	}
 }
@@ -266,13 +266,13 @@ func TestNewViewsAreReportedAndBounded(t *testing.T) {
 	g := newGroup("abcde")
 	g.learn(state.Change{Rules: state.StandbyRules, Toggled: []uint64{2, 3}, Failed: []uint64{5}})
 	if !g.noted(Switched) || !g.onProbation("e", true) {
-		t.Errorf("%+v, crashes %v", g.notes, g.crashes)
+		t.Errorf("%+v, crashes %v", g.events, g.crashes)
 	}
-	g.Notes()
+	g.Events()
 	g.Take()
 	g.learn(state.Change{Toggled: []uint64{3, 4}})
-	if c := g.notes[0].Change; fmt.Sprint(c.Active, c.Standby) != "[c] [d]" || g.dirty {
-		t.Errorf("%+v, writes the file: %v", g.notes, g.dirty)
+	if c := g.events[0].Change; fmt.Sprint(c.Active, c.Standby) != "[c] [d]" || g.dirty {
+		t.Errorf("%+v, writes the file: %v", g.events, g.dirty)
 	}
 	for range maxViews {
 		g.learn(state.Change{})
@@ -300,7 +300,7 @@ func TestFailedWriteSilencesTheCoordinatorAndASlowOneIsReported(t *testing.T) {
 		g.writeAt = g.now - took
 		g.Wrote(err)
 		if g.noted(SlowWrite) != ok || (len(g.outbox) > 0) != ok || (g.voter.coordinator != nil) != ok {
-			t.Errorf("%v: %+v, %d messages, role %v", err, g.notes, len(g.outbox), g.role())
+			t.Errorf("%v: %+v, %d messages, role %v", err, g.events, len(g.outbox), g.role())
 		}
 	}
 }
@@ -314,8 +314,8 @@ func TestFileIsBlamedForOnePanicOfItsOwnVoter(t *testing.T) {
 	for i, want := range []bool{true, false} {
 		c.voter = new(voter)
 		c.withVoter(func(*voter) { panic("contradiction") })
-		if c.notes[i].Restored != want {
-			t.Errorf("panic %d: %+v", i, c.notes[i])
+		if c.events[i].Restored != want {
+			t.Errorf("panic %d: %+v", i, c.events[i])
 		}
 	}
 }

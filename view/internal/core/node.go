@@ -12,7 +12,7 @@ import (
 // What exceeds these bounds, because the disk or the log does not answer, is dropped.
 const (
 	maxOutbox = 4 * state.MaxMembers
-	maxNotes  = 256
+	maxEvents = 256
 )
 
 // Time is a reading of both clocks.
@@ -48,7 +48,7 @@ type node struct {
 	wake      time.Duration // when Run is due next
 
 	outbox  []Outgoing
-	notes   []Note
+	events  []Note
 	dropped int
 }
 
@@ -88,9 +88,9 @@ func (n *node) forward(to string, m *wire.Message) {
 	}
 }
 
-func (n *node) note(note Note) {
-	if len(n.notes) < maxNotes {
-		n.notes = append(n.notes, note)
+func (n *node) emit(event Note) {
+	if len(n.events) < maxEvents {
+		n.events = append(n.events, event)
 	}
 }
 

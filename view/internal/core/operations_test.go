@@ -374,7 +374,7 @@ func TestBugIsNotBlamedOnARestoredFile(t *testing.T) {
 			}
 			silent.Panic("tocommit is out of range")
 		})
-		if notes, _ := h.Notes(); len(notes) != 1 || notes[0].Restored == bug || !strings.Contains(notes[0].Err.(*Panic).Stack, t.Name()) {
+		if notes, _ := h.Events(); len(notes) != 1 || notes[0].Restored == bug || !strings.Contains(notes[0].Err.(*Panic).Stack, t.Name()) {
 			t.Errorf("bug %v: %+v", bug, notes)
 		}
 	}

@@ -45,11 +45,11 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 
 	p.update(c.now, m, ready)
 	if c.isTooOld(p) {
-		c.note(Note{Kind: TooOld, Name: p.name})
+		c.emit(Note{Kind: TooOld, Name: p.name})
 	}
 
 	knows := c.knownView(m)
-	c.noteSignOfLife(p, m.Age, knows)
+	c.observeLiveness(p, m.Age, knows)
 	c.pushIfBehind(p, m.Rev)
 
 	// A read that has begun already does not show that this was the coordinator when m arrived.
@@ -119,10 +119,10 @@ func (c *coordinator) knownView(m *wire.Message) uint64 {
 	return m.Acked
 }
 
-// noteSignOfLife puts off the expulsion of a process, as far as its renewal shows that answers
+// observeLiveness puts off the expulsion of a process, as far as its renewal shows that answers
 // reach it too. age is that of its last answered renewal, which is renewInterval for a healthy
 // member. Any more counts as silence, and so does a renewal without the newest view.
-func (c *coordinator) noteSignOfLife(p *process, age time.Duration, knows uint64) {
+func (c *coordinator) observeLiveness(p *process, age time.Duration, knows uint64) {
 	if knows == c.state().Number {
 		unanswered := max(0, age-renewInterval(c.lease()))
 		p.heard = max(p.heard, c.now-unanswered)

@@ -11,7 +11,7 @@ import (
 
 // Note is something for the log and the metrics.
 type Note struct {
-	Kind     NoteKind
+	Kind     EventKind
 	Epoch    uint64
 	Name     string
 	Keys     []string
@@ -21,31 +21,31 @@ type Note struct {
 	Change   viewstatus.Change
 }
 
-// NoteKind says what has happened, and which fields of a Note are set.
-type NoteKind int
+// EventKind says what has happened, and which fields of a Note are set.
+type EventKind int
 
 // The kinds.
 const (
-	NewView      NoteKind = iota // Change
-	Settled                      // Took
-	Lapsed                       // Keys: the lease has ended, and their jobs have not
-	Elected                      // this member has become the coordinator
-	EpochFounded                 // Epoch
-	EpochJoined                  // Epoch, Name
-	EpochsMet                    // Epoch, Name: that epoch was running beside this member's
-	EpochRefused                 // Epoch, Name
-	Wrote                        // Err; nil after the first write that succeeds again
-	SlowWrite                    // Took
-	RaftFailed                   // Err, which is a *Panic; Restored
-	TooOld                       // Name: that member does not know the rules of this group
-	Switched                     // to state.StandbyRules
+	NewView      EventKind = iota // Change
+	Settled                       // Took
+	Lapsed                        // Keys: the lease has ended, and their jobs have not
+	Elected                       // this member has become the coordinator
+	EpochFounded                  // Epoch
+	EpochJoined                   // Epoch, Name
+	EpochsMet                     // Epoch, Name: that epoch was running beside this member's
+	EpochRefused                  // Epoch, Name
+	Wrote                         // Err; nil after the first write that succeeds again
+	SlowWrite                     // Took
+	RaftFailed                    // Err, which is a *Panic; Restored
+	TooOld                        // Name: that member does not know the rules of this group
+	Switched                      // to state.StandbyRules
 )
 
-// Notes returns what has happened since the last call, and how many messages were dropped.
-func (c *Core) Notes() (notes []Note, dropped int) {
-	notes, c.notes = c.notes, nil
+// Events returns what has happened since the last call, and how many messages were dropped.
+func (c *Core) Events() (events []Note, dropped int) {
+	events, c.events = c.events, nil
 	dropped, c.dropped = c.dropped, 0
-	return notes, dropped
+	return events, dropped
 }
 
 func (m *member) describe(old, s *state.State, c *state.Change) viewstatus.Change {

@@ -34,7 +34,7 @@ func TestMalformedRaftMessageIsDropped(t *testing.T) {
 		g := newGroup("abc")
 		g.receiveRaft(b)
 		if g.dropped != 1 || g.voter.coordinator != g.co {
-			t.Errorf("%s: %d dropped, notes %v", name, g.dropped, g.notes)
+			t.Errorf("%s: %d dropped, notes %v", name, g.dropped, g.events)
 		}
 	}
 }

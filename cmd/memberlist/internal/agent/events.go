@@ -123,7 +123,7 @@ func (a *Agent) printStart(page string) (printed map[string]bool) {
 	if page != "" {
 		a.console.say("%31s: %s", "Page", page)
 	}
-	a.noteReady()
+	a.updateReady()
 	return printed
 }
 
@@ -131,7 +131,7 @@ func (a *Agent) printStart(page string) (printed map[string]bool) {
 func (a *Agent) printLoop(printed map[string]bool) {
 	hasLeft := sync.OnceFunc(func() { close(a.left) })
 	for e := range a.server.Events(a.ctx) {
-		a.noteReady()
+		a.updateReady()
 		a.callHandlersForStatus(e)
 		if e.Event != "joined" || !printed[e.Name] {
 			a.print(Line{Event: e})

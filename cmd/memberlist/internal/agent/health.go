@@ -24,8 +24,8 @@ func (a *Agent) serveHealthz(*http.Request) (any, error) {
 	return Done{"alive"}, nil
 }
 
-// noteReady never takes readiness back, because the failure of other members must not take this one out of service.
-func (a *Agent) noteReady() {
+// updateReady never takes readiness back, because the failure of other members must not take this one out of service.
+func (a *Agent) updateReady() {
 	if a.list.NumMembers() >= a.o.expect {
 		a.ready.Store(true)
 	}

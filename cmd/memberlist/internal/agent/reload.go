@@ -61,7 +61,7 @@ func (a *Agent) reload() (result reloadResult) {
 	a.seal.Store(uint32(next.seal))
 	before := a.current.Swap(next)
 	if !slices.Equal(before.join, next.join) {
-		a.reloads.seeds.noteChange()
+		a.reloads.seeds.signalChange()
 	}
 	if err := a.reloadKeys(before, next); err != nil {
 		return reloadResult{err: err}

@@ -22,7 +22,7 @@ type liveSeeds struct {
 	named []string  // the addresses that flag has last stood for
 }
 
-func (s *liveSeeds) noteChange() {
+func (s *liveSeeds) signalChange() {
 	select {
 	case s.changed <- struct{}{}:
 	default:
