@@ -231,9 +231,9 @@ func (v *validator) port(field string, port int, needed bool) {
 // have lost their unit.
 const shortestTime = 10 * time.Microsecond
 
-// briskInterval replaces an interval below shortestTime, which would keep a CPU busy. It is short,
+// fallbackInterval replaces an interval below shortestTime, which would keep a CPU busy. It is short,
 // because the program may rely on what it got from v0.7.0: rounds without a pause.
-const briskInterval = 10 * time.Millisecond
+const fallbackInterval = 10 * time.Millisecond
 
 const (
 	countsAsZero      = "it counts as 0"
@@ -250,14 +250,14 @@ func (v *validator) timing() {
 		ifShort  time.Duration // replaces a value below shortestTime, unless that is refused
 	}{
 		{"TCPTimeout", &c.TCPTimeout, refused, refused},
-		{"PushPullInterval", &c.PushPullInterval, tolerated, briskInterval},
+		{"PushPullInterval", &c.PushPullInterval, tolerated, fallbackInterval},
 		{"ProbeInterval", &c.ProbeInterval, tolerated, refused},
-		{"ProbeTimeout", &c.ProbeTimeout, tolerated, briskInterval},
-		{"GossipInterval", &c.GossipInterval, tolerated, briskInterval},
+		{"ProbeTimeout", &c.ProbeTimeout, tolerated, fallbackInterval},
+		{"GossipInterval", &c.GossipInterval, tolerated, fallbackInterval},
 		{"GossipToTheDeadTime", &c.GossipToTheDeadTime, tolerated, shortestTime},
 		{"DeadNodeReclaimTime", &c.DeadNodeReclaimTime, tolerated, shortestTime},
 		{"RestartTolerance", &c.RestartTolerance, refused, refused},
-		{"QueueCheckInterval", &c.QueueCheckInterval, tolerated, briskInterval},
+		{"QueueCheckInterval", &c.QueueCheckInterval, tolerated, fallbackInterval},
 		{"PauseTolerance", &c.PauseTolerance, refused, refused},
 		{"HealTimeout", &c.HealTimeout, refused, refused},
 		{"ProbeHistory", &c.ProbeHistory, off, refused},

@@ -48,9 +48,9 @@ func (c *core) sendRequests(now time.Time) {
 		}
 		from := source{anyPeer, s.requests%tcpShare == tcpShare-1}
 		// A random peer usually has the message, and spreads the load. But perhaps only its sender or one member has it.
-		candidates := [...]string{"", s.name, s.witness}
+		candidates := [...]string{"", s.name, s.reportedBy}
 		if from.overTCP && c.random(max(1, len(c.roster.running))) >= senderDials {
-			candidates = [...]string{"", "", s.witness}
+			candidates = [...]string{"", "", s.reportedBy}
 		}
 		if n := c.roster.find(now, candidates[s.requests%len(candidates)]); n != nil && len(wanted) < maxRequests-2 {
 			from.node = n

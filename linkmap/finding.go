@@ -117,7 +117,7 @@ func (m *Map) sentence(f *Finding) string {
 	default:
 		text = fmt.Sprintf("%s loses %s of pings", subject, human.Percent(f.Loss))
 	}
-	text += f.wayOfLoss(where, cmp.Or(other, "the others"))
+	text += f.directionText(where, cmp.Or(other, "the others"))
 	if f.Kind == Host && f.Symptom != Down {
 		if score, _ := m.Health(f.Where[0].Member); score > 0 {
 			text += fmt.Sprintf("; its own health score is %d (0 is healthy)", score)
@@ -126,7 +126,7 @@ func (m *Map) sentence(f *Finding) string {
 	return text
 }
 
-func (f *Finding) wayOfLoss(where, other string) string {
+func (f *Finding) directionText(where, other string) string {
 	switch {
 	case f.Direction == Both:
 		return ", in both directions"

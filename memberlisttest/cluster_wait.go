@@ -19,7 +19,7 @@ const (
 	probesPerMember = 20
 
 	// Wait looks at the lists this often in a ProbeInterval.
-	looksPerProbe = 10
+	checksPerProbe = 10
 
 	// Wait takes the ProbeInterval to be in this range, because tests also set it to zero or to hours.
 	shortestProbe = 20 * time.Millisecond
@@ -49,7 +49,7 @@ func (c *Cluster[M]) Wait(names ...string) {
 	interval := c.probeInterval()
 	timeout := cmp.Or(c.Timeout, baseTimeout+time.Duration(probesPerMember*len(c.names))*interval)
 	deadline := time.Now().Add(timeout)
-	for agreed := 0; agreed <= looksPerProbe; time.Sleep(interval / looksPerProbe) {
+	for agreed := 0; agreed <= checksPerProbe; time.Sleep(interval / checksPerProbe) {
 		groups := c.groups(names)
 		switch {
 		case len(c.running()) == 0:

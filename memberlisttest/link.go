@@ -107,7 +107,7 @@ type parcel struct {
 // transmit drops a packet or schedules its arrival. n.mu is held.
 func (n *Network) transmit(now time.Time, packet parcel) {
 	out := packet.link
-	luck := out.draw()
+	random := out.draw()
 	faults := n.topology.on(out.from, out.to)
 	to := n.live[packet.to]
 	switch {
@@ -117,7 +117,7 @@ func (n *Network) transmit(now time.Time, packet parcel) {
 	case to == nil:
 		out.stats.Dropped.NoNode++
 		return
-	case luck.loss < faults.Loss:
+	case random.loss < faults.Loss:
 		out.stats.Dropped.Loss++
 		return
 	case out.full(now, &faults):
@@ -126,16 +126,16 @@ func (n *Network) transmit(now time.Time, packet parcel) {
 	}
 	departure := out.depart(now, &faults, len(packet.buf))
 	var again parcel
-	double := luck.duplicate < faults.Duplicate
+	double := random.duplicate < faults.Duplicate
 	if double {
 		// The copy needs its own bytes, because the receiver may decrypt in place.
 		out.stats.Duplicated++
 		again = packet
 		again.buf = bytes.Clone(packet.buf)
 	}
-	to.launch(now, packet, departure.Add(faults.delay(luck.delay)))
+	to.launch(now, packet, departure.Add(faults.delay(random.delay)))
 	if double {
-		to.launch(now, again, departure.Add(faults.delay(luck.again)))
+		to.launch(now, again, departure.Add(faults.delay(random.again)))
 	}
 }
 

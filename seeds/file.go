@@ -33,7 +33,7 @@ func File(path string) Source {
 			} else if wrong == nil {
 				found = append(found, item.Text)
 			}
-			items = behind(items, len(item.Text))
+			items = skipItems(items, len(item.Text))
 		}
 		if len(found) > maxAddresses {
 			return nil, fmt.Errorf("%s has more than %d addresses", path, maxAddresses)
@@ -54,8 +54,8 @@ func withName(item usertext.Item) string {
 	return word
 }
 
-// behind drops the first item, and the others that begin within size bytes from its start.
-func behind(items []usertext.Item, size int) []usertext.Item {
+// skipItems drops the first item, and the others that begin within size bytes from its start.
+func skipItems(items []usertext.Item, size int) []usertext.Item {
 	first := items[0]
 	for items = items[1:]; len(items) > 0 && items[0].Line == first.Line && len(first.Tail)-len(items[0].Tail) < size; {
 		items = items[1:]

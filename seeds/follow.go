@@ -245,9 +245,9 @@ func (f *follower) remember(isMember map[string]bool) {
 
 // due returns the addresses that are worth an attempt, those first that have waited longest.
 func (f *follower) due(isMember map[string]bool) []string {
-	const rest = usualPause - shortPause // a round may be quicker than the last
+	const minGap = usualPause - shortPause // a round may be quicker than the last
 	due := slices.DeleteFunc(slices.Collect(maps.Keys(isMember)), func(address string) bool {
-		return isMember[address] || time.Since(f.known[address]) < rest
+		return isMember[address] || time.Since(f.known[address]) < minGap
 	})
 	rand.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
 	slices.SortStableFunc(due, func(a, b string) int { return f.known[a].Compare(f.known[b]) })

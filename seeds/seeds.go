@@ -110,7 +110,7 @@ func Parse(values ...string) (Source, error) {
 			fixed := func(context.Context) ([]string, error) { return []string{word}, nil }
 			sources = append(sources, resolve.Independent(fixed))
 		}
-		items = behind(items, len(word))
+		items = skipItems(items, len(word))
 	}
 	return All(sources...), nil
 }

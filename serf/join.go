@@ -73,7 +73,7 @@ func (s *Serf) dial(to core.Dial) {
 
 func (s *Serf) mayJoin(to core.Contact, members []*memberlist.Node) bool {
 	table := coreNodes(members)
-	if found := read(s, func(c *core.Core) core.Recognition { return c.Recognize(to, table) }); found != core.Estranged {
+	if found := read(s, func(c *core.Core) core.Recognition { return c.Recognize(to, table) }); found != core.OtherCluster {
 		return found == core.Recognized
 	}
 	m, _ := s.member(to.Name)
@@ -82,7 +82,7 @@ func (s *Serf) mayJoin(to core.Contact, members []*memberlist.Node) bool {
 		return true
 	}
 	if m.Status != core.Alive { // another dial may have found the member meanwhile
-		s.log.Write(logs.SerfEstranged, to.Name, to.Addr)
+		s.log.Write(logs.SerfOtherCluster, to.Name, to.Addr)
 	}
 	return false
 }

@@ -169,9 +169,9 @@ func (s *Server) recordedMembers() []linkmap.Member {
 	return all
 }
 
-// view makes the Server collect, and calls read with the map. Before that it waits until the map has the logs back to that
+// readMap makes the Server collect, and calls read with the map. Before that it waits until the map has the logs back to that
 // age, but no longer than timeout.
-func (s *Server) view(ctx context.Context, age, timeout time.Duration, read func(*linkmap.Map, Report)) error {
+func (s *Server) readMap(ctx context.Context, age, timeout time.Duration, read func(*linkmap.Map, Report)) error {
 	if s.o.Map == MapOff {
 		return httpapi.Errorf(http.StatusConflict, "the map is switched off on this member; ask another one, or start this one with -map on-demand")
 	}
@@ -202,11 +202,11 @@ func (s *Server) view(ctx context.Context, age, timeout time.Duration, read func
 // compute is like view, for work that reads hours of probes. One request does that at a time, and the others can be cancelled
 // while they wait. finish makes the answer, without the lock.
 func (s *Server) compute(r *http.Request, age, timeout time.Duration, read func(*linkmap.Map, Report), finish httpapi.Func) (any, error) {
-	if err := s.view(r.Context(), age, timeout, func(*linkmap.Map, Report) {}); err != nil {
+	if err := s.readMap(r.Context(), age, timeout, func(*linkmap.Map, Report) {}); err != nil {
 		return nil, err
 	}
 	return s.matrices.orWait(func(r *http.Request) (any, error) {
-		s.view(r.Context(), age, 0, read) // it cannot fail without a wait
+		s.readMap(r.Context(), age, 0, read) // it cannot fail without a wait
 		return finish(r)
 	})(r)
 }

@@ -39,15 +39,15 @@ func summarize(evidence []memberlist.Evidence) []Evidence {
 	}
 	lines := []Evidence{}
 	for _, same := range repeats {
-		lines = append(lines, Evidence{same[0].At, sayOnce(same)})
+		lines = append(lines, Evidence{same[0].At, summarizeEvidence(same)})
 	}
 	return lines
 }
 
 func refutes(found memberlist.Evidence) bool { return found.Kind == memberlist.EvidenceRefuted }
 
-// sayOnce returns one sentence for pieces of evidence of the same kind. It quotes the piece with the longest duration.
-func sayOnce(same []memberlist.Evidence) string {
+// summarizeEvidence returns one sentence for pieces of evidence of the same kind. It quotes the piece with the longest duration.
+func summarizeEvidence(same []memberlist.Evidence) string {
 	quoted := slices.MaxFunc(same, func(a, b memberlist.Evidence) int { return cmp.Compare(a.D, b.D) })
 	took := same[len(same)-1].At.Sub(same[0].At)
 	switch {

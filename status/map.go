@@ -80,7 +80,7 @@ func (s *Server) serveFindings(r *http.Request) (report any, err error) {
 	if p.Err != nil {
 		return nil, p.Err
 	}
-	err = s.view(r.Context(), 0, wait, func(links *linkmap.Map, found Report) {
+	err = s.readMap(r.Context(), 0, wait, func(links *linkmap.Map, found Report) {
 		found.History, found.MoreHistory = links.Reach(time.Now())
 		if !at.IsZero() {
 			found.Findings, found.Unjudged = s.collector.past.at(at)

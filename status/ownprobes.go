@@ -52,7 +52,7 @@ func (r *record) rtt() time.Duration {
 	case r.slowRun.probes >= lastingRun:
 		return r.slowRun.rtt
 	}
-	return r.way.RTT
+	return r.peer.RTT
 }
 
 // probeBacklog is how many probes may wait for probeLoop: those of a ProbeTimeout, with a ProbeInterval of a few milliseconds.
@@ -100,11 +100,11 @@ func (s *Server) recordProbe(p memberlist.Probe) *recheck {
 	if r == nil || p.At.Before(r.last().at) {
 		return nil
 	}
-	slow := r.way.Add(p)
+	slow := r.peer.Add(p)
 	r.slowRun.add(p, slow)
 	switch {
 	case slow && r.slow == nil:
-		return &recheck{probe: p, addr: r.Addr, usual: r.way.Usual()}
+		return &recheck{probe: p, addr: r.Addr, usual: r.peer.Usual()}
 	case slow:
 		r.slow = backport.New(*r.slow) // the event has the old one
 		r.slow.RTT = p.RTT

@@ -229,8 +229,8 @@ func follow[T any](ctx context.Context, c *client, request string, body any, pau
 	return c.noAnswer(cmp.Or(context.Cause(stream), errors.New("the connection has ended")))
 }
 
-// order sends a request whose answer is an agent.Done, and prints that.
-func (c *client) order(request string, body any) error {
+// callAndPrint sends a request whose answer is an agent.Done, and prints that.
+func (c *client) callAndPrint(request string, body any) error {
 	done, err := call[agent.Done](c, request, body)
 	if err == nil {
 		c.printValue("text", done.Text)

@@ -17,7 +17,7 @@ var eventVerb = verb{
 			if err := c.readMessage(&m, args); err != nil {
 				return err
 			}
-			return c.order("POST /v1/agent/event", m)
+			return c.callAndPrint("POST /v1/agent/event", m)
 		}
 	},
 }

@@ -13,7 +13,7 @@ var joinVerb = verb{
 	help: "Makes the agent join the members at host[:port]. It fails if none answers; the\nagent then goes on trying in the background.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, args []string) error {
-			return c.order("POST /v1/agent/join", agent.JoinRequest{Addresses: args})
+			return c.callAndPrint("POST /v1/agent/join", agent.JoinRequest{Addresses: args})
 		}
 	},
 }
@@ -22,7 +22,7 @@ var leaveVerb = verb{
 	name: "leave", summary: "make the agent leave the cluster and exit", timeout: time.Minute,
 	help: "Makes the agent leave the cluster and exit, as SIGTERM does.",
 	define: func(*flag.FlagSet) action {
-		return func(c *client, _ []string) error { return c.order("POST /v1/agent/leave", nil) }
+		return func(c *client, _ []string) error { return c.callAndPrint("POST /v1/agent/leave", nil) }
 	},
 }
 
@@ -38,7 +38,7 @@ An agent with -plain tells nobody, so repeat the command on each of them.`,
 		fs.BoolVar(&r.DryRun, "dry-run", false, "check, and change nothing")
 		return func(c *client, args []string) error {
 			r.Member = args[0]
-			return c.order("POST /v1/agent/forget", r)
+			return c.callAndPrint("POST /v1/agent/forget", r)
 		}
 	},
 }
@@ -47,6 +47,6 @@ var reloadVerb = verb{
 	name: "reload", summary: "reload the agent's configuration", timeout: time.Minute,
 	help: "Does what SIGHUP does, and waits for the result. It names the changed settings that\nneed a restart. If the settings are wrong, nothing changes, and the exit status is 1.",
 	define: func(*flag.FlagSet) action {
-		return func(c *client, _ []string) error { return c.order("POST /v1/agent/reload", nil) }
+		return func(c *client, _ []string) error { return c.callAndPrint("POST /v1/agent/reload", nil) }
 	},
 }

@@ -88,7 +88,7 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 		return 0, false
 	}
 	g.source = netip.AddrPortFrom(AddrPort(g.remote).Addr(), hello.Port)
-	h.inbound.forgive(g.host)
+	h.inbound.resetLimiter(g.host)
 	h.links.heardFrom(g.source.String(), hello.Process)
 	valid = min(valid, maxAge-rand.N(maxAge/4)) // so that not all connections end at the same time
 	if hello.Kind == KindPackets {

@@ -56,8 +56,8 @@ func (all *inboundConns) allows(host netip.Addr) bool {
 	return ok
 }
 
-// forgive forgets the handshakes of a host, because one has succeeded.
-func (all *inboundConns) forgive(host netip.Addr) {
+// resetLimiter forgets the handshakes of a host, because one has succeeded.
+func (all *inboundConns) resetLimiter(host netip.Addr) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	delete(all.paces, host)

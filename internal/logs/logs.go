@@ -113,7 +113,7 @@ func (l *Logger) write(level slog.Level, line *Line, values []any) {
 	attrs := line.attributes(values)
 	if l.slog == nil {
 		text := prefix(level) + l.Layer + ": " + line.text(attrs)
-		l.hand(line, func() { _ = l.out.Output(1, text) })
+		l.writeAsync(line, func() { _ = l.out.Output(1, text) })
 		return
 	}
 	ctx := context.Background()
@@ -128,13 +128,13 @@ func (l *Logger) write(level slog.Level, line *Line, values []any) {
 		r.AddAttrs(slog.String("advice", line.Advice))
 	}
 	// The log is the only place to report an error, and here it has failed.
-	l.hand(line, func() { _ = l.slog.Handle(ctx, r) })
+	l.writeAsync(line, func() { _ = l.slog.Handle(ctx, r) })
 }
 
-// hand calls write, which passes a line to the program's log. It does not wait for longer
+// writeAsync calls write, which passes a line to the program's log. It does not wait for longer
 // than patience, because a log may block: a terminal after Ctrl-S, or
 // a full pipe. A node that waits for it stops probing, and fails.
-func (l *Logger) hand(line *Line, write func()) {
+func (l *Logger) writeAsync(line *Line, write func()) {
 	if l.waiting.Add(1) > maxWaiting {
 		l.waiting.Add(-1)
 		l.ration.suppress(line)

@@ -28,7 +28,7 @@ var (
 		"Joined the former member {member} at {addr}",
 		"The member had failed, or is from the snapshot.",
 		"Nothing.")
-	SerfEstranged = lasting(warn, "former member is among strangers",
+	SerfOtherCluster = lasting(warn, "former member is among strangers",
 		"The former member {member} runs again at {addr}, among unknown members, and is not joined. If that is this cluster, call Join with this address; otherwise ForceLeave",
 		"Its name and address may belong to another cluster now.",
 		"If that is this cluster, `Join` the address. Otherwise call `ForceLeave`, or run `memberlist forget`.")

@@ -15,8 +15,8 @@ func StopsVirtualClock(g Goroutine, done <-chan struct{}) bool {
 	if now := time.Now(); now != now.Round(0) {
 		return false // only the real clock has a monotonic reading
 	}
-	for locked := 0; locked < lockedLooks; {
-		for range yieldsPerLook {
+	for locked := 0; locked < lockedChecks; {
+		for range yieldsPerCheck {
 			select {
 			case <-done:
 				return false
@@ -35,11 +35,11 @@ func StopsVirtualClock(g Goroutine, done <-chan struct{}) bool {
 }
 
 const (
-	// yieldsPerLook is enough for most callbacks to end. A look at a goroutine costs the stack traces of all.
-	yieldsPerLook = 1000
+	// yieldsPerCheck is enough for most callbacks to end. A look at a goroutine costs the stack traces of all.
+	yieldsPerCheck = 1000
 
-	// lockedLooks is how often a goroutine must be found at a mutex. Other goroutines hold a mutex only briefly.
-	lockedLooks = 3
+	// lockedChecks is how often a goroutine must be found at a mutex. Other goroutines hold a mutex only briefly.
+	lockedChecks = 3
 )
 
 // stateOf returns the state in the stack trace of g, such as "sleep (durable), synctest bubble 1", or "" if g has ended.

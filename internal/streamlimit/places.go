@@ -76,13 +76,13 @@ func (p *Places) Take(ctx context.Context, conn net.Conn, source netip.Addr, tim
 
 	deadline := time.NewTimer(timeout)
 	defer deadline.Stop()
-	look := time.NewTicker(placeLasts / 8)
-	defer look.Stop()
+	check := time.NewTicker(placeLasts / 8)
+	defer check.Stop()
 	for {
 		select {
 		case <-t.given:
 			return t
-		case <-look.C:
+		case <-check.C:
 			p.closeSlow(t)
 		case <-deadline.C:
 			p.Leave(t)

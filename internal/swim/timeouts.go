@@ -77,13 +77,13 @@ func (p *Params) ConfirmedSuspicion(n int) time.Duration {
 // wrongly. So each factor of ten takes one more confirmation.
 const cappedSize = 100
 
-// alarmIntervals is how many ProbeIntervals a member may be silent after its wires broke.
-const alarmIntervals = 2
+// crashCheckIntervals is how many ProbeIntervals a member may be silent after its wires broke.
+const crashCheckIntervals = 2
 
-// AlarmTime returns how long a crash check lasts if the member is silent. It leaves time for the
+// CrashCheckTime returns how long a crash check lasts if the member is silent. It leaves time for the
 // answer to a ping at the end of RestartTolerance.
-func (p *Params) AlarmTime() time.Duration {
-	return max(alarmIntervals*p.ProbeInterval, p.RestartTolerance+p.ProbeTimeout)
+func (p *Params) CrashCheckTime() time.Duration {
+	return max(crashCheckIntervals*p.ProbeInterval, p.RestartTolerance+p.ProbeTimeout)
 }
 
 // ackTimeoutDivisor keeps ackTimeout from falling below ProbeTimeout/ackTimeoutDivisor,

@@ -39,7 +39,7 @@ const (
 	crashShare     = 4
 	crashIntervals = 10
 
-	// A crash check of a silent member lasts Params.AlarmTime, but at least crashCheckTimeouts
+	// A crash check of a silent member lasts Params.CrashCheckTime, but at least crashCheckTimeouts
 	// ack timeouts.
 	crashCheckTimeouts = 4
 
@@ -108,7 +108,7 @@ func (c *Core) startCrashCheck(now time.Time, m *member, broken bool) {
 }
 
 // brokenWireCounts reports whether a broken wire to m still counts when an update brings this
-// incarnation of m. The wire counts during the crash check and for AlarmTime after the verdict, if
+// incarnation of m. The wire counts during the crash check and for CrashCheckTime after the verdict, if
 // metadata changes can explain the higher incarnation. An incarnation that is PreemptiveRefuteStep or more
 // ahead comes from a call-out or a new process, and shows that m lives.
 func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bool {
@@ -118,7 +118,7 @@ func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bo
 	if a := c.crashChecks.about(m); a != nil && a.broken {
 		return true
 	}
-	return detailsOf(m).wireBroke && c.table.StateAge(now, m) < c.p.AlarmTime()
+	return detailsOf(m).wireBroke && c.table.StateAge(now, m) < c.p.CrashCheckTime()
 }
 
 // resumeCrashCheck starts a crash check of the new incarnation of m. The evidence against the
@@ -147,7 +147,7 @@ func (c *Core) expediteMetaChange(now time.Time, m *member) {
 func (a *crashCheck) schedule(c *Core, now time.Time) {
 	next := a.tried.Add(min(max(a.tried.Sub(a.began), a.earlyStream(c), time.Microsecond), 2*a.timeout))
 	due, _ := a.verdictDue(&c.p)
-	for _, at := range []time.Time{due, due.Add(a.timeout), a.began.Add(c.p.AlarmTime())} {
+	for _, at := range []time.Time{due, due.Add(a.timeout), a.began.Add(c.p.CrashCheckTime())} {
 		if at.After(a.tried) && at.Before(next) {
 			next = at
 		}
@@ -180,7 +180,7 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
 	silenceMisleads := a.paused || c.health.Starved() || c.crashChecks.wiresAreReset(now)
 	silenceIsEvidence := a.refusals > 0 || !silenceMisleads
-	if silent >= max(c.p.AlarmTime(), crashCheckTimeouts*a.timeout) || c.health.WithinIsolationTimeout(now) {
+	if silent >= max(c.p.CrashCheckTime(), crashCheckTimeouts*a.timeout) || c.health.WithinIsolationTimeout(now) {
 		if !silenceIsEvidence || !a.declareCrashed(c, now) {
 			c.endCrashCheck(a.member)
 		}
@@ -265,7 +265,7 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	awaitsFinalProbe := sp.finalProbe == nil && sp.allowsFinalProbe(&c.p)
 	if !ownWireBroke && len(sp.witnesses) == 1 && awaitsFinalProbe {
 		sp.askVerdictAt = now.Add(max(c.finalProbeTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
-		c.awaitEnd(now, m)
+		c.setSuspicionTimer(now, m)
 	}
 }
 

@@ -30,7 +30,7 @@ func (c *Core) deadByMerge(now time.Time, m *member, incarnation uint32) {
 	if sp == nil || incarnation < m.Incarnation() || !c.p.Has(swim.MechChecksum) {
 		return
 	}
-	if sp.check != nil || sp.finalProbe != nil || !sp.endsBy.IsZero() {
+	if sp.check != nil || sp.finalProbe != nil || !sp.notAfter.IsZero() {
 		return
 	}
 	d := &deathCheck{livenessCheck: livenessCheck{member: m}}
@@ -49,12 +49,12 @@ func (d *deathCheck) onTimer(c *Core, now time.Time) {
 		d.send(c, now)
 	default:
 		d.end(c)
-		sp.endsBy = sp.start.Add(c.p.ShortestSuspicion(c.table.Len()))
+		sp.notAfter = sp.start.Add(c.p.ShortestSuspicion(c.table.Len()))
 		if d.refused {
-			sp.endsBy = swim.MaxTime(now, sp.start.Add(c.p.RestartTolerance))
+			sp.notAfter = swim.MaxTime(now, sp.start.Add(c.p.RestartTolerance))
 		}
 		c.suspect(now, m, suspectMsg{incarnation: m.Incarnation(), from: c.p.Name})
-		c.awaitEnd(now, m)
+		c.setSuspicionTimer(now, m)
 	}
 }
 

@@ -85,14 +85,14 @@ func (c *Core) endDial(now time.Time, id swim.DialID, result dialResult) {
 		}
 	case swim.DialHeal:
 		if ok {
-			c.sayFound(now, d.began, d.to)
+			c.traceFound(now, d.began, d.to)
 			c.lostMemberReached(now, d.to)
 		}
 	case swim.DialSeed:
 		c.heal.SeedTried(now, d.to.Host, ok)
 		c.setHealTimer(now)
 		if ok {
-			c.sayFound(now, d.began, d.to)
+			c.traceFound(now, d.began, d.to)
 		}
 	}
 }

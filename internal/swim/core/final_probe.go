@@ -225,7 +225,7 @@ func (c *Core) restartSuspicion(now time.Time, m *member, answered time.Time) {
 	sp := detailsOf(m).suspicion
 	c.trace(swim.TraceEvent{Kind: swim.TraceSpared, Node: m.Name()})
 	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceSpared})
-	if roomAbove(now, m.Incarnation()) >= refuteRoom { // otherwise m may be unable to refute yet
+	if incarnationsLeft(now, m.Incarnation()) >= refuteRoom { // otherwise m may be unable to refute yet
 		sp.spared++
 	}
 	if sp.refused {
@@ -236,8 +236,8 @@ func (c *Core) restartSuspicion(now time.Time, m *member, answered time.Time) {
 	}
 	sp.start = answered
 	sp.refused = false
-	sp.endsBy = time.Time{}
-	c.awaitEnd(now, m)
+	sp.notAfter = time.Time{}
+	c.setSuspicionTimer(now, m)
 	// m was seen to crash or was declared dead, and now it answers again and again without a refutation.
 	// So m is a new process that has not joined, or has joined another cluster. Its table tells which, but
 	// regular push/pulls leave suspects out. The first answer does not count, because a node of another

@@ -22,7 +22,7 @@ func (c *Core) countChange(now time.Time) {
 	}
 	c.wakeGossip(now)
 	for _, e := range c.gossip.Divide() {
-		c.gossip.GiveHeadStart(e, c.cutShort(now, e.Value.Class))
+		c.gossip.GiveHeadStart(e, c.headStartUnderLoad(now, e.Value.Class))
 	}
 }
 
@@ -47,9 +47,9 @@ func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 	return max(0, c.pacer.TransmitLimit()-c.pacer.CutLimit())
 }
 
-// cutShort returns cutHeadStart for an update that is being queued under load. If that cuts the update short, it also
+// headStartUnderLoad returns cutHeadStart for an update that is being queued under load. If that cuts the update short, it also
 // asks for extra rounds.
-func (c *Core) cutShort(now time.Time, class table.Class) (headStart int) {
+func (c *Core) headStartUnderLoad(now time.Time, class table.Class) (headStart int) {
 	headStart = c.cutHeadStart(now, class)
 	switch {
 	case headStart == 0:
@@ -213,7 +213,7 @@ func (c *Core) mayOffer(m *member) bool {
 		return false
 	}
 	namesFit := len(c.p.Name) <= gossip.OfferAbove && len(m.Name()) <= math.MaxUint8
-	mayHaveKey := c.p.Identity.On || foreignVersions(m) != nil
+	mayHaveKey := c.p.Identity.On || extendedVersions(m) != nil
 	return c.self != nil && namesFit && !mayHaveKey
 }
 

@@ -138,7 +138,7 @@ func TestRepeatsOfUpdatesWait(t *testing.T) {
 		s, now := crowdedCore(40, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = time.Hour, 0, true })
 		now = pass(s, now, time.Minute)
 		if unsettled {
-			s.health.Refuted(now)
+			s.health.AnySuspicionRefuted(now)
 		}
 		s.queueAlive(now, s.table.Named("m1"))
 		sent := 0

@@ -16,7 +16,7 @@ func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 		packets *= 2 // or the verdicts would replace the accusations before all members have heard these
 	}
 	eligible := func(m *member) bool {
-		if !c.listens(now, m) {
+		if !c.getsGossip(now, m) {
 			return false
 		}
 		heard := c.heard(now, m)
@@ -28,8 +28,8 @@ func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 	return c.preferZone(c.choose(packets, eligible), 0, eligible)
 }
 
-// listens reports whether m should get gossip now.
-func (c *Core) listens(now time.Time, m *member) bool {
+// getsGossip reports whether m should get gossip now.
+func (c *Core) getsGossip(now time.Time, m *member) bool {
 	switch {
 	case m == c.self || m.State() == swim.Left:
 		return false
@@ -105,7 +105,7 @@ func (c *Core) patternTarget(now time.Time, i, limit int, hasUpdates bool) *memb
 func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
 	steps := (limit + gossip.PatternStep - 1) / gossip.PatternStep
 	m := c.patternMember(step, func(members int) int { return gossip.PatternDistance(now, step, steps, members) })
-	if !c.listens(now, m) || !c.heard(now, m) {
+	if !c.getsGossip(now, m) || !c.heard(now, m) {
 		return nil
 	}
 	return m
@@ -132,7 +132,7 @@ func (c *Core) turnTarget(now time.Time, i int) *member {
 		return nil
 	}
 	m := c.table.PresentAfter(c.self, c.pacer.Turn(c.rng))
-	if !c.listens(now, m) || !c.heard(now, m) {
+	if !c.getsGossip(now, m) || !c.heard(now, m) {
 		return nil
 	}
 	return m

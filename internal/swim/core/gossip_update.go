@@ -56,7 +56,7 @@ func addUpdate(fx *swim.Effects, n *update, short bool) int {
 // of its own: see gossip.Pacer.Urge. Under load a metadata change has none.
 func (c *Core) queueUrgent(now time.Time, n update, headStart int) {
 	if !c.pacer.Loaded() || !c.isMetaChange(&n) {
-		c.pacer.Urge()
+		c.pacer.MarkUrgent()
 	}
 	c.queue(now, n, headStart)
 }
@@ -93,7 +93,7 @@ func (c *Core) push(now time.Time, n update, headStart int) {
 	c.endLoadIfOver(now)
 	n.Class = c.classOf(&n)
 	if c.pacer.Loaded() {
-		headStart = max(headStart, c.cutShort(now, n.Class))
+		headStart = max(headStart, c.headStartUnderLoad(now, n.Class))
 	}
 	// Encode the message to learn its length, which decides about its place in the queue.
 	from := len(c.fx.Buf)

@@ -130,9 +130,9 @@ func (c *Core) lostMemberReached(now time.Time, to swim.Endpoint) {
 	}
 }
 
-// sayFound reports the members that were found by a push/pull with a lost member or a seed.
+// traceFound reports the members that were found by a push/pull with a lost member or a seed.
 // They have become alive since it began. The lost member itself may still have to refute.
-func (c *Core) sayFound(now, began time.Time, through swim.Endpoint) {
+func (c *Core) traceFound(now, began time.Time, through swim.Endpoint) {
 	var found swim.NameList
 	if c.heal.Unreached(through.Name) {
 		found.Add(through.Name)
@@ -150,8 +150,8 @@ func (c *Core) sayFound(now, began time.Time, through swim.Endpoint) {
 // Alone reports whether no other member is alive or suspect.
 func (c *Core) Alone() bool { return c.table.Alone(c.self) }
 
-// renewTable follows a failed probe: the table that a seed has sent may have been out of date.
-func (c *Core) renewTable(now time.Time) {
+// rejoinIfListIsStale follows a failed probe: the table that a seed has sent may have been out of date.
+func (c *Core) rejoinIfListIsStale(now time.Time) {
 	for !c.health.Overloaded() && c.heal.RenewTable(now, c.health.Failures()) {
 		c.setHealTimer(now)
 	}

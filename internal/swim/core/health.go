@@ -82,18 +82,18 @@ func (c *Core) suspicionEnded(now time.Time, m *member, died bool) {
 	sp := detailsOf(m).suspicion
 	if sp != nil && !died && len(sp.witnesses) == 0 { // with witnesses it is a restart
 		c.recheckRoundTrip(now, m, sp)
-		c.health.Refuted(now)
+		c.health.AnySuspicionRefuted(now)
 	}
 	switch {
 	case sp == nil || sp.accuser != c.p.Name:
 	case died:
-		c.health.ProvedRight()
+		c.health.OwnSuspicionUpheld()
 	case slices.Contains(sp.witnesses, c.p.Name):
 		// This node saw the process end, so the refutation is probably that of a new one.
 	case !sp.ownProbe:
 		// The accusation may have been forged in the name of this node.
 	default:
-		c.health.ProvedWrong(now, m)
+		c.health.OwnSuspicionRefuted(now, m)
 	}
 }
 
@@ -149,7 +149,7 @@ func (c *Core) catchUp(now time.Time) {
 		if sp.declaredDead {
 			c.startFinalProbe(now, m)
 		} else {
-			c.awaitEnd(now, m)
+			c.setSuspicionTimer(now, m)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func (c *Core) extendDeadlines(now time.Time, lost time.Duration) {
 			c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidencePaused, D: lost})
 		}
 		if p := r.probe; p != nil && !c.health.ProbeRestartsExhausted() {
-			p.giveUp(c)
+			p.rememberUnacked(c)
 			p.end(c, now, 0)
 			if !m.Gone() {
 				c.startProbe(now, m)
@@ -183,12 +183,12 @@ func (c *Core) extendDeadlines(now time.Time, lost time.Duration) {
 			c.timers.Set(now, &sp.timer, sp.putOff(now, sp.timer.At(), lost))
 		default:
 			// Confirmations can still shorten the suspicion, but not below the time that is given back.
-			listens := now.Add(min(lost, sp.min))
-			if end := sp.putOff(now, sp.deadline(), lost); end.Before(listens) {
-				listens = end
+			notBefore := now.Add(min(lost, sp.min))
+			if end := sp.putOff(now, sp.deadline(), lost); end.Before(notBefore) {
+				notBefore = end
 			}
-			sp.notBefore = swim.MaxTime(sp.notBefore, listens)
-			c.awaitEnd(now, m)
+			sp.notBefore = swim.MaxTime(sp.notBefore, notBefore)
+			c.setSuspicionTimer(now, m)
 		}
 	}
 }

@@ -192,7 +192,7 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 		answerOthers(s, now, time.Minute)
 		due := s.rounds[roundProbe].At()
 		s.probeRound(due.Add(late), due)
-		if wait := s.roundsProbe.late.Sub(s.roundsProbe.sent); wait < 4*late || wait > 4*late+s.p.ProbeTimeout {
+		if wait := s.roundsProbe.ackDeadline.Sub(s.roundsProbe.sent); wait < 4*late || wait > 4*late+s.p.ProbeTimeout {
 			t.Errorf("%v late: asks for indirect pings after %v", late, wait)
 		}
 	}

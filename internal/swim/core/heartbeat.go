@@ -56,7 +56,7 @@ func (h heartbeat) onTimer(c *Core, now time.Time) {
 // send sends a ping without gossip, unless the member is gone.
 func (h heartbeat) send(c *Core, now time.Time) {
 	if m := c.table.Named(h.Name()); m != nil && !m.Gone() {
-		h.forgetPings(c, h.Aim(m.Endpoint()))
+		h.forgetPings(c, h.SetTarget(m.Endpoint()))
 		seq := c.awaitAck(h)
 		h.Pinged(now, seq)
 		c.sendPing(&m.Record().Node, seq)

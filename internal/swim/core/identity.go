@@ -57,13 +57,13 @@ func (k credential) signedBy(key []byte) bool { return k.signed && bytes.Equal(k
 
 // keyed reports whether m is another member whose key this node knows.
 func (c *Core) keyed(m *member) bool {
-	return m != c.self && c.credentialOf(foreignVersions(m)).key != nil
+	return m != c.self && c.credentialOf(extendedVersions(m)).key != nil
 }
 
 // KeyOf returns the key of a member, which may be gone, or nil. The caller must not modify it.
 func (c *Core) KeyOf(name string) []byte {
 	if m := c.table.Named(name); m != nil {
-		return c.credentialOf(foreignVersions(m)).key
+		return c.credentialOf(extendedVersions(m)).key
 	}
 	return nil
 }
@@ -71,14 +71,14 @@ func (c *Core) KeyOf(name string) []byte {
 // Shown returns the credential of a member, or a zero one. The caller must not modify its bytes.
 func (c *Core) Shown(name string) (shown wire.Credential) {
 	if m := c.table.Named(name); m != nil {
-		shown, _ = wire.CredentialOf(foreignVersions(m))
+		shown, _ = wire.CredentialOf(extendedVersions(m))
 	}
 	return shown
 }
 
 // FallsShort reports whether a member of the table lacks the key or the certificate that Require asks for.
 func (c *Core) FallsShort(name string) bool {
-	return c.p.Identity.On && c.credentialOf(foreignVersions(c.table.Named(name))).fallsShort(c.p.Identity)
+	return c.p.Identity.On && c.credentialOf(extendedVersions(c.table.Named(name))).fallsShort(c.p.Identity)
 }
 
 func (k credential) fallsShort(id swim.IdentityPolicy) bool {
@@ -94,7 +94,7 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 	if m == nil {
 		return false, false
 	}
-	have := c.credentialOf(foreignVersions(m))
+	have := c.credentialOf(extendedVersions(m))
 	got := c.credentialOf(a.Vsn)
 	if m == c.self && swim.AddrPort(a.Addr, a.Port) != m.Addr() {
 		return true, false // conflictCheck.handleClaim needs the certificate
@@ -163,7 +163,7 @@ func (d *recordDiff) winsByCertificate() bool {
 // another address than m. screen returns true if the caller must go on with the usual rules for an alive message.
 func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool {
 	d := recordDiff{
-		have:  c.credentialOf(foreignVersions(m)),
+		have:  c.credentialOf(extendedVersions(m)),
 		got:   c.credentialOf(a.Vsn),
 		newer: a.Incarnation > m.Incarnation(),
 		moved: moved,
@@ -279,7 +279,7 @@ func isAsIn(m *member, a *wire.Alive) bool {
 
 // observeKey is called before a record of m is stored. It reports a change of m's key, and forgets m's leave message.
 func (c *Core) observeKey(m *member, vsn []byte) {
-	if have := c.credentialOf(foreignVersions(m)); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.State() != swim.Left {
+	if have := c.credentialOf(extendedVersions(m)); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.State() != swim.Left {
 		c.trace(swim.TraceEvent{Kind: swim.TraceNewKey, Node: m.Name()})
 	}
 	if signedOf(m) != nil || historyOf(m).laterStart != 0 {
@@ -293,7 +293,7 @@ func (c *Core) supersedes(a *wire.Alive, m *member) bool {
 	if a.Incarnation > m.Incarnation() {
 		return true
 	}
-	return c.keyed(m) && !c.credentialOf(foreignVersions(m)).sameKey(c.credentialOf(a.Vsn))
+	return c.keyed(m) && !c.credentialOf(extendedVersions(m)).sameKey(c.credentialOf(a.Vsn))
 }
 
 // needsNoClock reports whether a record may have an incarnation beyond the limit. A liar can take a member to the limit of
@@ -312,17 +312,17 @@ const (
 	unsetClockLead = 1 << 31
 )
 
-// recordReachable is reachable for a record. It names a refused member with a key, because a wrong clock is the likely cause:
+// recordInRange is reachable for a record. It names a refused member with a key, because a wrong clock is the likely cause:
 // in earlier releases such a member starts at its Unix time, and its later processes continue from there.
-func (c *Core) recordReachable(now time.Time, a *wire.Alive, room int64) bool {
+func (c *Core) recordInRange(now time.Time, a *wire.Alive, room int64) bool {
 	if wire.HasIdentity(a.Vsn) && now.Unix() < earliestClock && string(a.Node) != c.p.Name {
 		room -= unsetClockLead
 	}
-	if wire.HasIdentity(a.Vsn) && roomAbove(now, a.Incarnation) < room {
+	if wire.HasIdentity(a.Vsn) && incarnationsLeft(now, a.Incarnation) < room {
 		c.trace(swim.TraceEvent{Kind: swim.TraceIdentity, Node: string(a.Node), Reason: reason.Incarnation})
 		return false
 	}
-	return c.reachable(now, a.Incarnation, room)
+	return c.incarnationInRange(now, a.Incarnation, room)
 }
 
 // suspectedIncarnation returns the incarnation at which an accusation of m counts. Accusations are not signed, so
@@ -336,7 +336,7 @@ func (c *Core) suspectedIncarnation(m *member, incarnation uint32) uint32 {
 
 // hasSigned reports whether the signature of a leave message is by m's key, and not from a former process.
 func (c *Core) hasSigned(m *member, d *wire.Dead) bool {
-	have := c.credentialOf(foreignVersions(m))
+	have := c.credentialOf(extendedVersions(m))
 	got := d.Credential()
 	return bytes.Equal(got.Key, have.key) && got.Started >= knownStart(m, have)
 }
@@ -366,8 +366,8 @@ func (c *Core) Credentials(entries []swim.Entry) (versions [][]byte) {
 		if m == nil {
 			continue // a tombstone
 		}
-		if c.credentialOf(foreignVersions(m)).key != nil {
-			versions[i] = foreignVersions(m)
+		if c.credentialOf(extendedVersions(m)).key != nil {
+			versions[i] = extendedVersions(m)
 		}
 		if m == c.self && !c.leaving {
 			entries[i] = signedOf(m).entry

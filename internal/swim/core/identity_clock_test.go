@@ -79,7 +79,7 @@ func TestUnsetClockBelievesEarlierReleases(t *testing.T) {
 		former.Incarnation = 1 << 31
 		v.hear(former)
 		v.handleSuspect(now, &wire.Suspect{Node: former.Node, Incarnation: 1 << 31, From: []byte("m1")})
-		if roomAbove(rightClock, v.incarnation) < 0 {
+		if incarnationsLeft(rightClock, v.incarnation) < 0 {
 			t.Errorf("%d: a forged message takes the node beyond the limit of correct clocks", now.Year())
 		}
 		v.hear(memberNumber(2, math.MaxUint32-1, ""))

@@ -218,10 +218,10 @@ func (k *keyedCore) guard(a *wire.Alive, f func()) {
 		f()
 		return
 	}
-	was, versions := m.Record(), foreignVersions(m)
+	was, versions := m.Record(), extendedVersions(m)
 	have, got := k.c.credentialOf(versions), k.c.credentialOf(a.Vsn)
 	f()
-	changed := was.Port != m.Record().Port || !bytes.Equal(was.Meta, m.Record().Meta) || !bytes.Equal(versions, foreignVersions(m))
+	changed := was.Port != m.Record().Port || !bytes.Equal(was.Meta, m.Record().Meta) || !bytes.Equal(versions, extendedVersions(m))
 	if changed && got.until <= have.until && !(got.signedBy(have.key) && got.started >= have.started) {
 		k.t.Fatalf("%+v has changed %+v into %+v", a, was, m.Record())
 	}
@@ -337,7 +337,7 @@ func TestOnlyASignedRecordShowsALaterStart(t *testing.T) {
 		announce(1, true)
 		announce(2, signed)
 		m := k.c.table.Named("b")
-		if got := knownStart(m, k.c.credentialOf(foreignVersions(m))); got != want {
+		if got := knownStart(m, k.c.credentialOf(extendedVersions(m))); got != want {
 			t.Errorf("signed %v: the start is %d, want %d", signed, got, want)
 		}
 	}

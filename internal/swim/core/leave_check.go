@@ -114,7 +114,7 @@ func (f *leaveCheck) onAck(c *Core, now time.Time, in *swim.Message) {
 		c.endLeaveCheck(m)
 		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
 		if sp := detailsOf(m).suspicion; sp != nil && sp.finalProbe == nil {
-			c.awaitEnd(now, m) // the suspicion may have waited for the leave check: see suspicionTimer.onTimer
+			c.setSuspicionTimer(now, m) // the suspicion may have waited for the leave check: see suspicionTimer.onTimer
 		}
 	} else {
 		f.expediteGossip(c, now)
@@ -189,8 +189,8 @@ type exitCheck struct {
 	refused  bool
 }
 
-// mayRunOriginal reports whether m announces nothing that hashicorp/memberlist lacks.
-func mayRunOriginal(m *member) bool { return m.Record().Flags == 0 }
+// mayRunHashicorp reports whether m announces nothing that hashicorp/memberlist lacks.
+func mayRunHashicorp(m *member) bool { return m.Record().Flags == 0 }
 
 // The first step of an exit check waits for at least 1/exitCheckDivisor of the ack timeout.
 const exitCheckDivisor = 16
@@ -199,7 +199,7 @@ const exitCheckDivisor = 16
 // All members ask at the same moment, so the cluster must be small: see leaveDirect.
 func (f *leaveCheck) startExitCheck(c *Core, now time.Time) {
 	m := f.member
-	suitsMember := mayRunOriginal(m) && !f.listed && c.heard(now, m)
+	suitsMember := mayRunHashicorp(m) && !f.listed && c.heard(now, m)
 	if !suitsMember || c.table.Live() > leaveDirect {
 		return
 	}
@@ -245,7 +245,7 @@ func (f *leaveCheck) count(w *waits, _ uint32) { w.leaveChecks++ }
 // expediteGossip ends the wait that passLeaveOn has begun, because the member has not confirmed its
 // leave message, and so may have told only a few.
 func (f *leaveCheck) expediteGossip(c *Core, now time.Time) {
-	if f.gossipWaits && mayRunOriginal(f.member) {
+	if f.gossipWaits && mayRunHashicorp(f.member) {
 		f.gossipWaits = false
 		c.queueDead(now, f.member, f.member.Name())
 	}

@@ -141,7 +141,7 @@ func TestProbesOfAnIntervalAreBounded(t *testing.T) {
 	now = pass(s, now, time.Second)
 	start, most := 0, 0
 	for i := range 20 {
-		s.health.Refuted(time.Time{})
+		s.health.AnySuspicionRefuted(time.Time{})
 		accuseAll(s, now, uint32(i+1))
 		start = 0
 		now = observe(s, now, s.p.ProbeInterval, func(fx *swim.Effects) { start += countTraces(fx, swim.TraceProbeStart) })
@@ -341,12 +341,12 @@ func TestPassingOnIsBounded(t *testing.T) {
 			s.suspect(now, s.table.After(s.self, 1+i), suspectMsg{incarnation: 1, from: "accuser"})
 		}
 		if tt.refutes {
-			s.health.Refuted(now)
+			s.health.AnySuspicionRefuted(now)
 		}
 		var fx swim.Effects
 		take(s, &fx)
 		fx.Reset()
-		s.passOn(now.Add(tt.after))
+		s.forwardFailures(now.Add(tt.after))
 		take(s, &fx)
 		next := s.table.After(s.self, 1+tt.suspects).Endpoint()
 		if len(fx.Datagrams) != tt.packets || slices.ContainsFunc(fx.Datagrams, func(d swim.Datagram) bool { return d.To != next }) {

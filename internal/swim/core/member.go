@@ -78,7 +78,7 @@ type history struct {
 	finalProbeAt    time.Time        // when a verdict last made this node probe the member
 	oldAddressCheck *oldAddressCheck // the owner of the name before it moved, or nil
 	evidence        []swim.Evidence  // the last maxEvidence pieces
-	versions        []byte           // read with foreignVersions
+	versions        []byte           // read with extendedVersions
 	signed          *signed          // read with signedOf
 
 	laterStart uint32 // see recordLaterStart
@@ -103,14 +103,14 @@ func editHistory(m *member) *history {
 
 // versionsOf returns the version bytes for gossip about m, which may be in room.
 func versionsOf(m *member, room *swim.Versions) []byte {
-	if foreign := foreignVersions(m); foreign != nil {
+	if foreign := extendedVersions(m); foreign != nil {
 		return foreign
 	}
 	return m.Record().Versions(room)
 }
 
-// foreignVersions returns m's version bytes if they have a foreign tail, or nil.
-func foreignVersions(m *member) []byte {
+// extendedVersions returns m's version bytes if they have a foreign tail, or nil.
+func extendedVersions(m *member) []byte {
 	if kept := keptDetails(m); kept != nil && kept.history != nil {
 		return kept.history.versions
 	}
@@ -121,7 +121,7 @@ func foreignVersions(m *member) []byte {
 func keepForeignVersions(m *member, vsn []byte) {
 	if swim.HasForeignTail(vsn) {
 		editHistory(m).versions = bytes.Clone(vsn)
-	} else if foreignVersions(m) != nil {
+	} else if extendedVersions(m) != nil {
 		editHistory(m).versions = nil
 	}
 }

@@ -124,14 +124,14 @@ func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, 
 	switch r := detailsOf(m); {
 	case r.suspicion != nil && r.suspicion.suspectedBy(c.p.Name):
 		if r.suspicion.finalProbe == nil {
-			c.awaitEnd(now, m) // the claim shortens the suspicion
+			c.setSuspicionTimer(now, m) // the claim shortens the suspicion
 		}
 	case r.leaveCheck != nil:
 	case r.probe != nil:
 		p := r.probe
 		mayRestart := first && c.p.ProbeInterval > 0 && !p.streamAnswered
 		if mayRestart && p.deadline.Sub(now) > c.probeTime(now, m) {
-			p.giveUp(c)
+			p.rememberUnacked(c)
 			p.end(c, now, 0)
 			c.startProbe(now, m)
 		}

@@ -102,7 +102,7 @@ func (c *Core) handleAck(now time.Time, in *swim.Message) {
 		h.onAck(c, now, in)
 		return
 	}
-	c.health.StrayAck(received, m.SeqNo)
+	c.health.ObserveUnmatchedAck(received, m.SeqNo)
 	c.pacer.ForwardAck(received, m.SeqNo)
 	c.loss.Acked(now, m.SeqNo)
 	if !m.Left {

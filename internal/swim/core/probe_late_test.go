@@ -17,7 +17,7 @@ func TestLogWaitsForTheDirectAckAfterAnIndirectOne(t *testing.T) {
 		setMayBeSlow(m, true)
 		s.startProbe(sent, m)
 		p := detailsOf(m).probe
-		p.onTimer(s, p.late)
+		p.onTimer(s, p.ackDeadline)
 		ack := func(from *member, after time.Duration) {
 			now := sent.Add(after)
 			s.handleAck(now, &swim.Message{Received: now, From: from.Endpoint(), Ack: wire.Ack{SeqNo: p.seq}})

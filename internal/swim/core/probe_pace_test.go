@@ -56,7 +56,7 @@ func TestProbesFollowTheRoundTrips(t *testing.T) {
 	} {
 		last := p
 		p = untilProbe(s, ackAfter(s, last, tt.rtt))
-		next, late, lasts := p.sent.Sub(last.sent), p.late.Sub(p.sent), p.deadline.Sub(p.sent)
+		next, late, lasts := p.sent.Sub(last.sent), p.ackDeadline.Sub(p.sent), p.deadline.Sub(p.sent)
 		if next != tt.next || late != tt.late || lasts != tt.lasts {
 			t.Errorf("a round trip of %v: the next probe begins after %v, is late after %v and lasts %v; want %v, %v and %v",
 				tt.rtt, next, late, lasts, tt.next, tt.late, tt.lasts)
@@ -148,7 +148,7 @@ func TestOverloadedNodeAsksForNoExtraTables(t *testing.T) {
 		for range 3 { // enough to renew the table
 			s.health.ProbeFailed()
 		}
-		s.renewTable(now)
+		s.rejoinIfListIsStale(now)
 		renews := slices.ContainsFunc(s.heal.TrySeeds(now.Add(time.Minute)), func(d swim.Dial) bool { return d.To.Name == seed.Name })
 		if tells := len(s.OwnPart(now)) > 0; tells != wanted {
 			t.Errorf("lag %v: tells its part of a merger: %v", lag, tells)
@@ -361,13 +361,13 @@ func TestHelpersThatAreAskedLateGetMoreTime(t *testing.T) {
 	} {
 		s, now := crowdedCore(20, func(p *swim.Params) { p.AwarenessMax = 1 })
 		p := untilProbe(s, answerOthers(s, now, 2*time.Minute)) // until the ack timeout is 100 ms
-		pass(s, p.sent, p.late.Sub(p.sent)-1)
+		pass(s, p.sent, p.ackDeadline.Sub(p.sent)-1)
 		for _, m := range s.table.All() {
 			if tt.nacks > 0 {
 				editDetails(s.table.Own(m), func(r details) details { r.nackTime.Observe(tt.nacks); return r })
 			}
 		}
-		now = p.late.Add(tt.late)
+		now = p.ackDeadline.Add(tt.late)
 		for s.Expire(now); detailsOf(p.member).probe == p; s.Expire(now) {
 			now = s.NextDeadline()
 		}
@@ -381,7 +381,7 @@ func TestHelpersThatAreAskedLateGetMoreTime(t *testing.T) {
 func TestLateAcksStopExtraProbes(t *testing.T) {
 	for lag, want := range map[time.Duration]int{0: 1, time.Second: 0} {
 		s, now := laggingCore(lag, nil)
-		s.followUp(now)
+		s.probeAnother(now)
 		if s.extraStarted != want {
 			t.Errorf("a lag of %v: %d extra probes, want %d", lag, s.extraStarted, want)
 		}

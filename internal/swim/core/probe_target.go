@@ -22,7 +22,7 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.timers.Set(now, &c.rounds[roundProbe], next)
 	c.catchUp(now)
 	c.tendWires(now)
-	c.passOn(now)
+	c.forwardFailures(now)
 	c.refutePreemptively(now)
 	c.repairBroadcasts(now)
 	c.checkSilentStale(now)
@@ -97,7 +97,7 @@ func (c *Core) mayProbe(m *member) bool {
 	return m != c.self && !m.Gone() && detailsOf(m).probe == nil
 }
 
-// extraProbes is how many probes standIn, followUp and watches may start in one interval.
+// extraProbes is how many probes standIn, probeAnother and watches may start in one interval.
 const extraProbes = 2
 
 // mayProbeMore reports whether an extra probe is worth its packets. It is not if packets are being
@@ -135,10 +135,10 @@ func (c *Core) standIn(now time.Time) {
 // standInSteps is how many suspects in a row standIn passes. Among a third of the members, 1 row in 6,000 is longer.
 const standInSteps = 8
 
-// followUp probes one more member because another has just become suspect. What takes
+// probeAnother probes one more member because another has just become suspect. What takes
 // one member down (a rack, a switch, a bad release) often takes others too, and this
 // finds them sooner. See beginSuspicion for the exceptions.
-func (c *Core) followUp(now time.Time) {
+func (c *Core) probeAnother(now time.Time) {
 	if !c.p.Has(swim.MechFollowUp) || c.p.ProbeInterval <= 0 || !c.mayProbeMore(now) {
 		return
 	}
@@ -164,5 +164,5 @@ func (c *Core) awaitsLastRound(now time.Time) bool {
 		return true
 	}
 	backsOffUnanswered := backOff > 0 && p.nacks == 0
-	return inFlight && (now.Before(p.late) || backsOffUnanswered)
+	return inFlight && (now.Before(p.ackDeadline) || backsOffUnanswered)
 }

@@ -125,11 +125,11 @@ func (c *Core) ShareState(now time.Time, names []string) {
 	}
 }
 
-// repairBroadcasts begins the push/pull that reconcile.Reconciler.RepairIsDue asks for. It belongs
+// repairBroadcasts begins the push/pull that reconcile.Reconciler.UserStateSyncDue asks for. It belongs
 // to no round, because its partner may be cut off too. The partner's table is read first: a process
 // that has restarted there must get no user state before its Join says what to do with old events.
 func (c *Core) repairBroadcasts(now time.Time) {
-	due := c.reconcile.RepairIsDue(now)
+	due := c.reconcile.UserStateSyncDue(now)
 	if !due || c.leaving || c.health.Overloaded() {
 		return
 	}

@@ -75,7 +75,7 @@ func (q *recordQuery) onTimer(c *Core, now time.Time) {
 	c.timers.Set(now, &q.timer, now.Add(c.p.ProbeTimeout))
 	// A suspect that is heard or has a certificate is always asked, because a flood could hide its refutation
 	// otherwise. Any other suspect may be invented.
-	exists := c.heard(now, m) || c.credentialOf(foreignVersions(m)).until > 0
+	exists := c.heard(now, m) || c.credentialOf(extendedVersions(m)).until > 0
 	if (m.State() != swim.Suspect || !exists) && !c.mayAsk(now, m) {
 		return
 	}
@@ -110,7 +110,7 @@ func (q *recordQuery) onAck(c *Core, now time.Time, in *swim.Message) {
 	hearsay := q.hearsay
 	c.awaited.forget(q.seq, q)
 	keyMissing := q.keyMissing
-	have := c.credentialOf(foreignVersions(m))
+	have := c.credentialOf(extendedVersions(m))
 	q.pings = 0
 	q.hearsay = nil
 	q.keyMissing = false
@@ -140,7 +140,7 @@ func (q *recordQuery) onAck(c *Core, now time.Time, in *swim.Message) {
 
 // ownRecordShown handles the record with which m has answered a record query.
 func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
-	have := c.credentialOf(foreignVersions(m))
+	have := c.credentialOf(extendedVersions(m))
 	got := c.credentialOf(a.Vsn)
 	switch {
 	case !got.signed: // it proves nothing

@@ -39,8 +39,8 @@ func (c *Core) planRepeat(now time.Time) {
 // repeatOwnUpdate sends this node's last update to a few more members, unless gossip is still sending it.
 func (c *Core) repeatOwnUpdate(now time.Time) {
 	c.planRepeat(now)
-	atLimit := roomAbove(now, c.incarnation) < refuteRoom // each copy could then hide a crash for a second: see keepSuspectable
-	spreadAlready := c.pacer.Loaded() && !c.leaving       // by the pauses between rounds, and extra push/pulls follow
+	atLimit := incarnationsLeft(now, c.incarnation) < refuteRoom // each copy could then hide a crash for a second: see keepSuspectable
+	spreadAlready := c.pacer.Loaded() && !c.leaving              // by the pauses between rounds, and extra push/pulls follow
 	if c.self.Update != nil || atLimit || spreadAlready {
 		return
 	}
@@ -54,7 +54,7 @@ func (c *Core) repeatOwnUpdate(now time.Time) {
 		}
 		tell = func(m *member) { c.ownLeave.tellLeave(c, m) }
 	}
-	eligible := func(m *member) bool { return c.listens(now, m) && !m.Gone() && c.heard(now, m) }
+	eligible := func(m *member) bool { return c.getsGossip(now, m) && !m.Gone() && c.heard(now, m) }
 	for _, m := range c.choose(c.p.GossipNodes, eligible) {
 		tell(m)
 	}
@@ -79,7 +79,7 @@ func (c *Core) OwnRecord() []byte {
 // ProbeInterval about one member probes this node, so more accusations than that say something
 // about the accuser.
 func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
-	if c.mayBeSuccessor(now) && roomAbove(now, incarnation) >= refuteRoom+swim.SuccessorStep {
+	if c.mayBeSuccessor(now) && incarnationsLeft(now, incarnation) >= refuteRoom+swim.SuccessorStep {
 		incarnation += swim.SuccessorStep - 1
 	}
 	if !c.renew(incarnation) {

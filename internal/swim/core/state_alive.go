@@ -64,7 +64,7 @@ func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
 		return false
 	}
 	exemptFromLimit := m != c.self && c.credentialOf(a.Vsn).needsNoClock(c.p.Identity)
-	return exemptFromLimit || c.recordReachable(now, a, c.roomFor(m, 0))
+	return exemptFromLimit || c.recordInRange(now, a, c.roomFor(m, 0))
 }
 
 func (c *Core) addNewMember(now time.Time, a *wire.Alive) {
@@ -79,7 +79,7 @@ func (c *Core) addNewMember(now time.Time, a *wire.Alive) {
 	case a.Incarnation == 0 || !swim.AddrPort(a.Addr, 0).IsValid() || len(a.Meta) > swim.MaxMeta || len(a.Node) == 0 || len(a.Node) > swim.MaxNameLen:
 		c.dropped(reason.BadRecord)
 		return
-	case !c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) && !c.recordReachable(now, a, 0):
+	case !c.credentialOf(a.Vsn).needsNoClock(c.p.Identity) && !c.recordInRange(now, a, 0):
 		return
 	case c.table.Len() >= swim.MaxMembers:
 		c.dropped(reason.TableFull)

@@ -132,7 +132,7 @@ func (c *Core) handleRemoteDead(now time.Time, m *member, incarnation uint32, fr
 	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceDeclared, From: from})
 	if detailsOf(m).unheard {
 		sp.max = sp.min
-		c.awaitEnd(now, m)
+		c.setSuspicionTimer(now, m)
 	} else if !c.startFinalProbe(now, m) {
 		c.declareDead(now, m, false)
 	}

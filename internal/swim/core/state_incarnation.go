@@ -41,15 +41,15 @@ func (c *Core) roomFor(m *member, room int64) int64 {
 	return room
 }
 
-// roomAbove returns how far an incarnation is below the limit.
-func roomAbove(now time.Time, incarnation uint32) int64 {
+// incarnationsLeft returns how far an incarnation is below the limit.
+func incarnationsLeft(now time.Time, incarnation uint32) int64 {
 	return now.Unix() + maxJump - int64(incarnation)
 }
 
-// reachable reports whether a member can have reached an incarnation, with room for further
+// incarnationInRange reports whether a member can have reached an incarnation, with room for further
 // ones. If not, it counts the message as dropped.
-func (c *Core) reachable(now time.Time, incarnation uint32, room int64) bool {
-	if roomAbove(now, incarnation) < room {
+func (c *Core) incarnationInRange(now time.Time, incarnation uint32, room int64) bool {
+	if incarnationsLeft(now, incarnation) < room {
 		c.dropped(reason.Incarnation)
 		return false
 	}
@@ -59,14 +59,14 @@ func (c *Core) reachable(now time.Time, incarnation uint32, room int64) bool {
 // refutable reports whether m could refute an accusation at that incarnation. A member with
 // a key can always be accused, because its incarnation is not lowered. At the limit, its acks keep it a member.
 func (c *Core) refutable(now time.Time, m *member, incarnation uint32) bool {
-	return c.keyed(m) || c.reachable(now, incarnation, c.roomFor(m, refuteRoom))
+	return c.keyed(m) || c.incarnationInRange(now, incarnation, c.roomFor(m, refuteRoom))
 }
 
 // keepSuspectable lowers an incarnation near the limit to one above the limit for accusations. That incarnation
 // still refutes every accusation. Otherwise one forged alive message would hide a crash for refuteRoom
 // seconds. A signed record must stay as it is.
 func (c *Core) keepSuspectable(now time.Time, a *wire.Alive) {
-	if excess := refuteRoom - 1 - roomAbove(now, a.Incarnation); excess > 0 && !c.credentialOf(a.Vsn).signed {
+	if excess := refuteRoom - 1 - incarnationsLeft(now, a.Incarnation); excess > 0 && !c.credentialOf(a.Vsn).signed {
 		a.Incarnation -= uint32(excess)
 	}
 }

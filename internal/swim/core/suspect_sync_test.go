@@ -58,7 +58,7 @@ func TestProbeThatOnlyTCPAnswersFetchesTheRefutationAndProlongsTheNext(t *testin
 	if s.suspectPulls != 1 {
 		t.Errorf("%d push/pulls, want 1", s.suspectPulls)
 	}
-	if wait := min(s.indirectWait(m), p.ackWait(s)); wait < 900*time.Millisecond {
+	if wait := min(s.indirectWait(m), p.indirectAckWait(s)); wait < 900*time.Millisecond {
 		t.Errorf("the next TCP ping gets %v", wait)
 	}
 }

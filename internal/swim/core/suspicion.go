@@ -23,7 +23,7 @@ import (
 // min grows with the cluster. In a large one, further confirmations bring the timeout down to
 // that of cappedSize members.
 type suspicion struct {
-	timer deadline.Item[timerHandler] // see awaitEnd and suspicionTimer.onTimer
+	timer deadline.Item[timerHandler] // see setSuspicionTimer and suspicionTimer.onTimer
 
 	// The accusers.
 	accuser      string   // the first one; empty if a push/pull brought the accusation
@@ -38,7 +38,7 @@ type suspicion struct {
 	k          int           // confirmations that shorten the timeout to min
 	extra      int           // further confirmations that shorten it to capped
 	capped     time.Duration // 0: min is the shortest
-	endsBy     time.Time     // zero, or the end that a deathCheck has set
+	notAfter   time.Time     // zero, or the end that a deathCheck has set
 	notBefore  time.Time     // the suspicion does not end before this time: see putOff
 	putOffLeft time.Duration // by how much it may still be put off
 
@@ -67,9 +67,9 @@ func newSuspicion(p *swim.Params, now time.Time, accuser string, n, live int) *s
 	return sp
 }
 
-// strained reports whether refutations may be late: more than one member in a hundred is
+// refutationsMayBeLate reports whether refutations may be late: more than one member in a hundred is
 // suspect, or gossip is behind. Then no suspicion is capped.
-func (c *Core) strained() bool {
+func (c *Core) refutationsMayBeLate() bool {
 	return 100*c.table.Count(swim.Suspect) > c.table.Len() || c.gossipIsBehind()
 }
 
@@ -130,8 +130,8 @@ func (s *suspicion) suspectedBy(from string) bool {
 // only move it closer.
 func (s *suspicion) deadline() time.Time {
 	end := s.start.Add(s.timeout())
-	if !s.endsBy.IsZero() && s.endsBy.Before(end) {
-		end = s.endsBy
+	if !s.notAfter.IsZero() && s.notAfter.Before(end) {
+		end = s.notAfter
 	}
 	return swim.MaxTime(end, s.notBefore)
 }
@@ -160,8 +160,8 @@ func (s *suspicion) timeout() time.Duration {
 	return max(timeout, s.min)
 }
 
-// awaitEnd sets the timer of m's suspicion: to the next reminder, the final probe or the end.
-func (c *Core) awaitEnd(now time.Time, m *member) {
+// setSuspicionTimer sets the timer of m's suspicion: to the next reminder, the final probe or the end.
+func (c *Core) setSuspicionTimer(now time.Time, m *member) {
 	sp := detailsOf(m).suspicion
 	if sp.suspectedBy(c.p.Name) && c.claims.of(m) != nil && sp.max > c.p.ShortestSuspicion(c.table.Len()) {
 		// The others may know the member at its new address already, and then none of them confirms.
@@ -195,21 +195,21 @@ func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 		return
 	}
 	if sp.finalProbe == nil {
-		if waits := sp.askSuspect(c, now, m); waits {
+		if waits := sp.runDueStep(c, now, m); waits {
 			return
 		}
 	}
-	if left := sp.latestEnd(c).Sub(now); left > 0 && c.health.Starved() && !sp.refused {
+	if left := sp.maxDeadline(c).Sub(now); left > 0 && c.health.Starved() && !sp.refused {
 		sp.waitWhileStarved(c, now, m, left)
 		return
 	}
 	c.declareDead(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
 }
 
-// askSuspect takes the step that is due while no final probe of m runs: a reminder, the start of
+// runDueStep takes the step that is due while no final probe of m runs: a reminder, the start of
 // that probe, or the last ping of an unheard member. It reports whether the verdict must wait.
-func (s *suspicion) askSuspect(c *Core, now time.Time, m *member) (waits bool) {
-	if s.capped > 0 && c.strained() {
+func (s *suspicion) runDueStep(c *Core, now time.Time, m *member) (waits bool) {
+	if s.capped > 0 && c.refutationsMayBeLate() {
 		s.capped = 0
 	}
 	if now.Before(c.finalProbeDue(m)) {
@@ -219,7 +219,7 @@ func (s *suspicion) askSuspect(c *Core, now time.Time, m *member) (waits bool) {
 		if s.mayRemind(&c.p) && !now.Before(s.remindAt) {
 			c.remind(now, m)
 		}
-		c.awaitEnd(now, m)
+		c.setSuspicionTimer(now, m)
 		return true
 	}
 	if c.spareIfAnswered(now, m) || c.startFinalProbe(now, m) {
@@ -228,19 +228,19 @@ func (s *suspicion) askSuspect(c *Core, now time.Time, m *member) (waits bool) {
 	if detailsOf(m).unheard && c.mayAskUnheard(now, m) {
 		c.pingSuspect(m, c.pings.newSeq()) // only a refutation counts, not the ack
 		s.notBefore = now.Add(c.p.ProbeTimeout)
-		c.awaitEnd(now, m)
+		c.setSuspicionTimer(now, m)
 		return true
 	}
 	return false
 }
 
-// latestEnd returns when the longest timeout ends.
-func (s *suspicion) latestEnd(c *Core) time.Time {
-	most := s.max
-	if _, shortest, longest := c.p.SuspicionTimes(c.table.Len()); most > shortest {
-		most = max(most, longest) // in a mass start, the table has grown since the accusation
+// maxDeadline returns when the longest timeout ends.
+func (s *suspicion) maxDeadline(c *Core) time.Time {
+	timeout := s.max
+	if _, shortest, longest := c.p.SuspicionTimes(c.table.Len()); timeout > shortest {
+		timeout = max(timeout, longest) // in a mass start, the table has grown since the accusation
 	}
-	return s.start.Add(most)
+	return s.start.Add(timeout)
 }
 
 // waitWhileStarved puts the verdict on m off, by left at most, because the refutation may wait in a
@@ -255,7 +255,7 @@ func (s *suspicion) waitWhileStarved(c *Core, now time.Time, m *member, left tim
 		s.finalProbe.end(c)
 	}
 	s.notBefore = now.Add(min(left, s.min))
-	c.awaitEnd(now, m)
+	c.setSuspicionTimer(now, m)
 }
 
 // inSecondQuarter reports whether the second quarter of the shortest timeout is running.
@@ -263,14 +263,14 @@ func (s *suspicion) inSecondQuarter(now time.Time) bool {
 	return now.Sub(s.start) >= s.min/4 && now.Sub(s.start) < s.min/2
 }
 
-// passOn tells the next alive member in the order of ranks the recent accusations and verdicts, while a tenth of the
+// forwardFailures tells the next alive member in the order of ranks the recent accusations and verdicts, while a tenth of the
 // members are accused. Gossip misses a node now and then, because much of it goes to members that have failed. That node
 // would report the death most of a suspicion later than the others. But each living member is the next one of another.
 //
 // An accusation goes out in the second quarter of the shortest timeout. By then the failed members are known, and
-// earliestVerdict will still end soon after the verdict. passOn sends no more than one round of gossip.
+// earliestVerdict will still end soon after the verdict. forwardFailures sends no more than one round of gossip.
 // With repairs of the list alone, 3 of the 40 runs in TestAblation need over 12 s, instead of none.
-func (c *Core) passOn(now time.Time) {
+func (c *Core) forwardFailures(now time.Time) {
 	t := &c.table
 	many := t.Count(swim.Suspect)+t.Count(swim.Dead) >= max(gossip.ManySuspects, t.Len()/10)
 	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.RecentlyIsolated()

@@ -305,9 +305,9 @@ func (c *Core) refuteToNeighbours(now time.Time) {
 		refuses := a != nil && a.refusals > 0
 		confirmed := sp != nil && len(sp.witnesses) > 1
 		crashed := refuses && confirmed
-		return crashed || b.member.Gone() || now.Sub(b.at) > c.p.AlarmTime()+c.p.ProbeTimeout
+		return crashed || b.member.Gone() || now.Sub(b.at) > c.p.CrashCheckTime()+c.p.ProbeTimeout
 	})
-	if roomAbove(now, c.incarnation) < ownRoom+swim.PreemptiveRefuteStep-1 {
+	if incarnationsLeft(now, c.incarnation) < ownRoom+swim.PreemptiveRefuteStep-1 {
 		return // wires can break faster than the limit of incarnations rises
 	}
 	if len(w.broken) < max(1, c.witnessesNeeded()) || w.refutes == maxPreemptiveRefutes || c.leaving {

@@ -103,8 +103,8 @@ func (p *Pacer) UserIsEmpty() bool { return p.user.empty }
 // SetLast counts a round without packets at that time.
 func (p *Pacer) SetLast(last time.Time) { p.updates.last = last }
 
-// Urge says that there are updates which are not about newcomers. They have a burst of rounds of their own.
-func (p *Pacer) Urge() { p.updates.urge() }
+// MarkUrgent says that there are updates which are not about newcomers. They have a burst of rounds of their own.
+func (p *Pacer) MarkUrgent() { p.updates.markUrgent() }
 
 // Queued says that an update was queued. crash says that witnesses have seen its member crash.
 func (p *Pacer) Queued(unsettled, crash bool) {

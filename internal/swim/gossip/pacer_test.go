@@ -9,7 +9,7 @@ import (
 func pacerRun(p *updatePacer, now time.Time, lasts, interval time.Duration, urgent bool) (rounds int, end time.Time) {
 	for end = now.Add(lasts); ; rounds++ {
 		if urgent {
-			p.urge()
+			p.markUrgent()
 		}
 		due := p.nextFull(now, interval)
 		if due.After(end) {
@@ -45,14 +45,14 @@ func TestPacer(t *testing.T) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}
-			p.urge()
+			p.markUrgent()
 		}, batch},
 		{"other updates delay newcomers by few intervals", func(p *updatePacer) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}
 			for range Burst {
-				p.urge()
+				p.markUrgent()
 				p.sent(start, interval, true, 1)
 			}
 		}, Overdraft * interval},

@@ -61,9 +61,9 @@ const (
 	Overdraft = 5
 )
 
-// urge says that there are updates which are not about newcomers. The next round decides in
+// markUrgent says that there are updates which are not about newcomers. The next round decides in
 // how many rounds they are sent.
-func (p *updatePacer) urge() { p.urgentRounds = math.MaxInt }
+func (p *updatePacer) markUrgent() { p.urgentRounds = math.MaxInt }
 
 // nextFull returns when the next round is due if waiting would save no packets.
 func (p *updatePacer) nextFull(now time.Time, interval time.Duration) time.Time {

@@ -80,19 +80,19 @@ func (h *Health) AllowSuspicion(now time.Time) bool {
 	return may
 }
 
-// ProvedRight notes that a member has died after this node's accusation.
-func (h *Health) ProvedRight() { h.outcomes.refutations, h.outcomes.lastRefuter = 0, nil }
+// OwnSuspicionUpheld notes that a member has died after this node's accusation.
+func (h *Health) OwnSuspicionUpheld() { h.outcomes.refutations, h.outcomes.lastRefuter = 0, nil }
 
-// ProvedWrong notes that a member has refuted this node's accusation.
-func (h *Health) ProvedWrong(now time.Time, member any) {
+// OwnSuspicionRefuted notes that a member has refuted this node's accusation.
+func (h *Health) OwnSuspicionRefuted(now time.Time, member any) {
 	if d := &h.outcomes; member != d.lastRefuter { // a member that refutes twice in a row is probably at fault itself
 		d.refutations++
 		d.lastRefuted, d.lastRefuter = now, member
 	}
 }
 
-// Refuted notes that a suspect has refuted the accusation of any member.
-func (h *Health) Refuted(now time.Time) { h.outcomes.anyRefuted = now }
+// AnySuspicionRefuted notes that a suspect has refuted the accusation of any member.
+func (h *Health) AnySuspicionRefuted(now time.Time) { h.outcomes.anyRefuted = now }
 
 // Doubtful reports whether this node keeps accusations to itself.
 func (h *Health) Doubtful(now time.Time) bool {

@@ -25,8 +25,8 @@ import (
 
 // pace is what the last probes have shown about the speed of acks.
 type pace struct {
-	lag  time.Duration // the recent round trips: see ObserveLag
-	most time.Duration // the highest BackOff so far; for the checks of simulations
+	lag        time.Duration // the recent round trips: see ObserveLag
+	maxBackOff time.Duration // the highest BackOff so far; for the checks of simulations
 
 	samples uint8 // calls of ObserveLag, firstSamples at most
 	paused  bool  // this process has paused, and has not recovered yet: see Starved
@@ -72,7 +72,7 @@ func (h *Health) ObserveLag(d time.Duration) {
 	}
 	h.pace.lag = min(max(d, lag-fall), 2*lag+h.p.ProbeInterval, maxLag*h.p.ProbeInterval)
 	h.pace.samples = min(h.pace.samples+1, firstSamples)
-	h.pace.most = max(h.pace.most, h.BackOff())
+	h.pace.maxBackOff = max(h.pace.maxBackOff, h.BackOff())
 	h.pace.backedOff = h.pace.backedOff || h.BackOff() > 0
 }
 
@@ -180,17 +180,17 @@ func (h *Health) LongestProbeGap() time.Duration {
 	return rounds*h.p.ProbeInterval - h.p.ProbeInterval/2 // rounds are never exactly an interval apart
 }
 
-// MostBackOff returns the highest BackOff so far.
-func (h *Health) MostBackOff() time.Duration { return h.pace.most }
+// MaxBackOff returns the highest BackOff so far.
+func (h *Health) MaxBackOff() time.Duration { return h.pace.maxBackOff }
 
-// GiveUp remembers the first ping of a probe that ends without any answer.
-func (h *Health) GiveUp(seq uint32, sent time.Time) {
+// RememberUnacked remembers the first ping of a probe that ends without any answer.
+func (h *Health) RememberUnacked(seq uint32, sent time.Time) {
 	last := &h.pace.unanswered
 	last[copy(last[:], last[1:])] = sentPing{seq, sent}
 }
 
-// StrayAck handles an ack that nothing waits for.
-func (h *Health) StrayAck(received time.Time, seq uint32) {
+// ObserveUnmatchedAck handles an ack that nothing waits for.
+func (h *Health) ObserveUnmatchedAck(received time.Time, seq uint32) {
 	for i, ping := range h.pace.unanswered {
 		if ping.seq == seq && seq != 0 {
 			h.pace.unanswered[i] = sentPing{}

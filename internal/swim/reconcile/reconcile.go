@@ -24,7 +24,7 @@ type Reconciler struct {
 
 	rounds
 	mismatch      mismatch
-	repairAt      time.Time // see RepairIsDue; zero if no exchange is planned
+	repairAt      time.Time // see UserStateSyncDue; zero if no exchange is planned
 	cluster       swim.ClusterIDs
 	tombstones    map[uint32]tombstone // by rank
 	tablesSent    rate.Limiter         // see Refers

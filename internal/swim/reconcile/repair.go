@@ -18,8 +18,8 @@ const (
 	repairSpeedup = 8
 )
 
-// RepairIsDue is called in each ProbeInterval, and reports whether this node begins such an exchange now.
-func (r *Reconciler) RepairIsDue(now time.Time) bool {
+// UserStateSyncDue is called in each ProbeInterval, and reports whether this node begins such an exchange now.
+func (r *Reconciler) UserStateSyncDue(now time.Time) bool {
 	if !r.p.StateRepairs || r.p.PushPullInterval <= 0 {
 		return false
 	}

@@ -19,7 +19,7 @@ import (
 //
 // A regular round can also be brought forward: after a join, a pause or a storm. The user state still travels once in
 // a PushPullInterval at most, because programs count on gossip being much quicker than their state. Serf is one: if
-// its state overtakes the gossip about a leave, it reports the member as failed. WantUserState and RepairIsDue make exceptions.
+// its state overtakes the gossip about a leave, it reports the member as failed. WantUserState and UserStateSyncDue make exceptions.
 //
 // The more a round has cost, the longer the next extra one waits. So the rounds never cost more than whole tables
 // would, even if a difference stays, as it does when only some members refuse a node.

@@ -115,8 +115,8 @@ func (h *Heartbeat[T]) PingIsDue(now time.Time, members int) (due bool) {
 	return due
 }
 
-// Aim says where the next ping goes, and returns how many pings must be forgotten first.
-func (h *Heartbeat[T]) Aim(to swim.Endpoint) (forget int) {
+// SetTarget says where the next ping goes, and returns how many pings must be forgotten first.
+func (h *Heartbeat[T]) SetTarget(to swim.Endpoint) (forget int) {
 	if to != h.to { // another path
 		h.to = to
 		h.gaps = gaps{}

@@ -27,7 +27,7 @@ type flood struct {
 
 	// When each of the last events would leave a queue that is emptied at the stated rate. All members see all events, so
 	// this queue is about as long everywhere. It tells senders to stop while the real queues are still short.
-	leaves []time.Time
+	drainTimes []time.Time
 }
 
 const (
@@ -61,9 +61,9 @@ func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 	cost := c.packetShare(msg)
 	most := floodAfter * c.p.GossipInterval
 	if n := flood.waiting(now); n == 0 {
-		flood.leaves = append(flood.leaves, now.Add(cost/statedPackets))
+		flood.drainTimes = append(flood.drainTimes, now.Add(cost/statedPackets))
 	} else if n < c.queueDepth() {
-		flood.leaves = append(flood.leaves, flood.leaves[n-1].Add(cost/statedPackets))
+		flood.drainTimes = append(flood.drainTimes, flood.drainTimes[n-1].Add(cost/statedPackets))
 	}
 	flood.forgetOnset(now)
 	flood.paid = extend(flood.paid, now, cost*time.Duration(c.transmitLimit(events))/time.Duration(c.p.GossipNodes), most)
@@ -110,10 +110,10 @@ func extend(until, now time.Time, d, limit time.Duration) time.Time {
 
 // waiting returns the length of the queue that is emptied at the stated rate.
 func (f *flood) waiting(now time.Time) int {
-	for len(f.leaves) > 0 && !f.leaves[0].After(now) {
-		f.leaves = f.leaves[1:]
+	for len(f.drainTimes) > 0 && !f.drainTimes[0].After(now) {
+		f.drainTimes = f.drainTimes[1:]
 	}
-	return len(f.leaves)
+	return len(f.drainTimes)
 }
 
 // addToForwardQueues puts b into each lane. A full lane drops its oldest event.

@@ -27,8 +27,8 @@ const (
 	// reminderIntervals is the longest time between reminders, in GossipIntervals.
 	reminderIntervals = 5
 
-	// In the first pause this node looks earlyLooks times whether an early reminder is due.
-	earlyLooks = 10
+	// In the first pause this node looks earlyChecks times whether an early reminder is due.
+	earlyChecks = 10
 
 	// maxReminded bounds the packets of one round of reminders.
 	maxReminded = 256
@@ -54,18 +54,18 @@ type Reply struct {
 
 // openQuery is a query of this node.
 type openQuery struct {
-	id                     QueryID
-	deadline               time.Time
-	pause                  time.Duration
-	look                   int // the number of the next call of onTimer, in tenths of a pause
-	early                  int // rounds of early reminders so far
-	answers, answersAtLook int
-	lossy                  bool // an answer has followed an early reminder
-	expected               []string
-	wantsAck               bool
-	acked                  map[string]bool
-	answered               map[string]bool // has a key for each name that may reply
-	timer                  deadline.Item[timerHandler]
+	id                      QueryID
+	deadline                time.Time
+	pause                   time.Duration
+	nextCheck               int // the number of the next call of onTimer, in tenths of a pause
+	early                   int // rounds of early reminders so far
+	answers, answersAtCheck int
+	lossy                   bool // an answer has followed an early reminder
+	expected                []string
+	wantsAck                bool
+	acked                   map[string]bool
+	answered                map[string]bool // has a key for each name that may reply
+	timer                   deadline.Item[timerHandler]
 }
 
 // SendQuery sends a query to all members, this node included, and sets its LTime and ID. expected
@@ -78,13 +78,13 @@ func (c *Core) SendQuery(now time.Time, q message.Query, expected []string) (id 
 	q.ID = c.rng.Uint32N(reminderBit)
 	a := &openQuery{
 		id: QueryID{q.LTime, q.ID}, deadline: now.Add(q.Timeout), pause: min(q.Timeout/(reminders+1), reminderIntervals*c.p.GossipInterval),
-		look: 1, expected: expected, wantsAck: q.Flags&message.FlagAck != 0, acked: map[string]bool{}, answered: map[string]bool{},
+		nextCheck: 1, expected: expected, wantsAck: q.Flags&message.FlagAck != 0, acked: map[string]bool{}, answered: map[string]bool{},
 	}
 	for _, name := range expected {
 		a.answered[name] = false
 	}
 	c.open[a.id], a.timer.Value = a, a
-	c.timers.Set(now, &a.timer, now.Add(a.pause/earlyLooks))
+	c.timers.Set(now, &a.timer, now.Add(a.pause/earlyChecks))
 	msg := q.Encode()
 	c.handleQuery(now, msg, 0)
 	if q.Flags&message.FlagNoBroadcast == 0 {
@@ -108,28 +108,28 @@ func (a *openQuery) onTimer(c *Core, now time.Time) {
 		c.EndQuery(a.id)
 		return
 	}
-	stopped := a.answers == a.answersAtLook
+	stopped := a.answers == a.answersAtCheck
 	step := 1
 	reminderHelped := a.early > 0 && !stopped
-	a.answersAtLook = a.answers
+	a.answersAtCheck = a.answers
 	a.lossy = a.lossy || reminderHelped
 	remindersFailed := a.early >= 2 && !a.lossy
 	switch {
-	case a.look >= earlyLooks:
+	case a.nextCheck >= earlyChecks:
 		c.remind(now, a)
-		step = earlyLooks
+		step = earlyChecks
 		if remindersFailed {
 			step *= reminders - 1
 		}
 	case remindersFailed, a.answers >= len(a.expected) && !a.wantsAck:
-		step = earlyLooks - a.look
+		step = earlyChecks - a.nextCheck
 	case 2*a.answers >= len(a.expected) && (stopped || a.early > 0):
 		c.remind(now, a)
 		a.early++
 	}
-	next := now.Add(a.pause * time.Duration(step) / earlyLooks)
-	a.look += step
-	if a.look > reminders*earlyLooks || next.After(a.deadline) {
+	next := now.Add(a.pause * time.Duration(step) / earlyChecks)
+	a.nextCheck += step
+	if a.nextCheck > reminders*earlyChecks || next.After(a.deadline) {
 		next = a.deadline
 	}
 	c.timers.Set(now, &a.timer, next)

@@ -199,9 +199,9 @@ func (c *Core) WasNewMember(at time.Time) bool {
 type Recognition int
 
 const (
-	Absent     Recognition = iota // a node with another name
-	Estranged                     // a node with the name, among members that are mostly unknown here
-	Recognized                    // a node with the name, alone or among members of this cluster
+	Absent       Recognition = iota // a node with another name
+	OtherCluster                    // a node with the name, among members that are mostly unknown here
+	Recognized                      // a node with the name, alone or among members of this cluster
 )
 
 // Recognize judges the table of the node that was dialed. A node that has restarted and found no
@@ -232,5 +232,5 @@ func (c *Core) Recognize(dialed Contact, table []*Node) Recognition {
 	case restarted || sameCluster:
 		return Recognized
 	}
-	return Estranged
+	return OtherCluster
 }

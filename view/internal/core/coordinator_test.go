@@ -58,7 +58,7 @@ func TestEffectsOfARenewal(t *testing.T) {
 		"lease run": {
 			"a newer view": func(g *group) { g.p["b"].acked = 4 },
 			"standby":      func(*group) { r.Flags = wire.Standby },
-			"a roll call":  func(g *group) { g.p["b"].spoke-- },
+			"a roll call":  func(g *group) { g.p["b"].renewedAt-- },
 		},
 		"departs lease": {
 			"a slow leave":      func(*group) { r.Flags = wire.Abstains },
@@ -187,7 +187,7 @@ func TestWhoseStandbyIsToggled(t *testing.T) {
 	}, map[string]when{
 		"[2 3]": {"two members": func(g *group) { g.p["b"].standby, g.p["c"].record.Standby = true, true }},
 		"[]": {
-			"not heard in this term": func(g *group) { g.p["c"].spoke, g.p["c"].record.Standby = 0, true },
+			"not heard in this term": func(g *group) { g.p["c"].renewedAt, g.p["c"].record.Standby = 0, true },
 			"a former member":        func(g *group) { g.p["x"].record.Standby = true },
 			"a late application": func(g *group) {
 				g.p["b"].record.Standby = true
@@ -288,14 +288,14 @@ func TestWhoGetsASeat(t *testing.T) {
 	outcomes(t, asItIs, (*group).nextCommittee, map[string]when{
 		"": {
 			"all is well": asItIs, "all leave": depart("abcde"), "a leaving voter completes three": depart("bde"),
-			"a voter is late":                   func(g *group) { g.p["b"].spoke = 0 },
-			"too few answer to fill five seats": func(g *group) { g.s.Voters, g.p["e"].spoke = 5, 0 },
+			"a voter is late":                   func(g *group) { g.p["b"].renewedAt = 0 },
+			"too few answer to fill five seats": func(g *group) { g.s.Voters, g.p["e"].renewedAt = 5, 0 },
 		},
 		"acd": {
 			"an unfit voter":          func(g *group) { g.p["b"].unfit = true },
 			"and a member leaves":     func(g *group) { g.p["b"].unfit, g.p["e"].leaving = true, true },
 			"and a non-member leaves": func(g *group) { g.p["b"].unfit, g.co.process(9, "x").leaving = true, true },
-			"the youngest is silent":  func(g *group) { g.p["b"].departs, g.p["e"].spoke = true, 0 },
+			"the youngest is silent":  func(g *group) { g.p["b"].departs, g.p["e"].renewedAt = true, 0 },
 		},
 		"ace": {"a voter leaves": depart("b"), "a voter on standby": func(g *group) { g.p["b"].record.Standby = true }},
 		"abe": {
@@ -338,7 +338,7 @@ func TestOnlyAHealthyVoterInheritsTheOffice(t *testing.T) {
 		false: {
 			"leaving":  depart("b"),
 			"unfit":    func(g *group) { g.p["b"].unfit = true },
-			"silent":   func(g *group) { g.p["b"].spoke = 0 },
+			"silent":   func(g *group) { g.p["b"].renewedAt = 0 },
 			"expelled": func(g *group) { g.p["b"].member = false },
 		},
 	})
@@ -353,7 +353,7 @@ func TestNewProcessSharesASingleSeatWithAnOlderOne(t *testing.T) {
 		g.s.Seats = g.s.Seats[:1]
 		g.now += tc.age
 		b := g.p["b"]
-		b.sent, b.spoke, b.heard = g.now+tc.older, g.now, g.now
+		b.sent, b.renewedAt, b.heard = g.now+tc.older, g.now, g.now
 		if got := g.nextCommittee(); got != tc.want {
 			t.Errorf("coordinator's age %v, b older by %v: proposed voters = %q, want %q", tc.age, tc.older, got, tc.want)
 		}

@@ -101,10 +101,10 @@ func (c *Core) Run() time.Duration {
 		c.dirty = true
 	}
 	c.member.run()
-	ordered := c.founder.order != nil
+	manual := c.founder.manual != nil
 	if size := c.founder.run(&c.member, c.hello); size > 0 {
 		c.found(size)
-		c.ordered = ordered
+		c.foundedManually = manual
 	}
 	c.planRosterRead()
 	c.withVoter(func(v *voter) { v.run(c.member.leased()) })

@@ -78,7 +78,7 @@ func (c *coordinator) nextRollCall() time.Duration {
 }
 
 // missesRollCall reports whether a process has not renewed since the last roll call began.
-func (c *coordinator) missesRollCall(p *process) bool { return p.spoke < c.callAt }
+func (c *coordinator) missesRollCall(p *process) bool { return p.renewedAt < c.callAt }
 
 // cut collects joins, departures and other changes, and proposes them to Raft as one view when no
 // more are expected. It reports whether there are changes for a view, proposed or still waiting.
@@ -147,7 +147,7 @@ func (c *coordinator) pendingChange() (change *state.Change, size int, hasLate b
 	for _, p := range admitted {
 		change.Joined = append(change.Joined, p.record)
 	}
-	raisesToken := c.addWishes(change, append(staying, admitted...), maySwitch)
+	raisesToken := c.addRequests(change, append(staying, admitted...), maySwitch)
 
 	slices.SortFunc(change.Joined, func(a, b *state.Member) int { return cmp.Compare(a.Name, b.Name) })
 	slices.Sort(change.Failed)

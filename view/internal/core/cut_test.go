@@ -79,8 +79,8 @@ func TestHowLongAViewWaitsForFurtherChanges(t *testing.T) {
 func TestRollCallAsksOnlySilentMembersAndEndsAfterALease(t *testing.T) {
 	g := newGroup("abc")
 	g.addApplicant()
-	g.p["b"].spoke--
-	g.p["x"].spoke--
+	g.p["b"].renewedAt--
+	g.p["x"].renewedAt--
 	for end := g.now + testLease; g.now <= end; g.now = g.co.runAt {
 		g.co.runAt = g.now + testLease
 		g.co.rollCall()

@@ -65,7 +65,7 @@ func (c *Core) adopt(epoch uint64, o *state.Outline) {
 		c.floor = max(c.floor, min(c.epoch+c.outline.Number+c.offset+unknownViews, state.MaxToken))
 	}
 	c.offset = 0
-	c.ordered = false
+	c.foundedManually = false
 	c.restored = false
 	clear(c.crashes)
 	c.epoch = epoch
@@ -95,10 +95,10 @@ func micros(d time.Duration) uint64 { return uint64(max(0, d.Microseconds())) }
 // Found asks the members in sight for their leases, and founds an epoch if none has one.
 func (c *Core) Found() *Founding {
 	f := &c.founder
-	if f.order == nil {
+	if f.manual == nil {
 		clear(f.reports)
-		f.order = &Founding{began: c.now}
+		f.manual = &Founding{began: c.now}
 		f.helloAt = 0
 	}
-	return f.order
+	return f.manual
 }

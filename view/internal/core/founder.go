@@ -19,7 +19,7 @@ type founder struct {
 	suspects map[string]bool
 	refused  report            // the last with an epoch that is too far ahead
 	reports  map[string]report // state.MaxMembers at most
-	order    *Founding         // of the program, while it runs
+	manual   *Founding         // of the program, while it runs
 	ended    uint64            // counts the orders
 
 	helloAt, evaluateAt time.Duration
@@ -50,8 +50,8 @@ func (f *founder) handleReport(m *wire.Message) {
 	f.evaluateAt = min(f.evaluateAt, f.now+evaluateDelay(f.outline.Lease))
 	if m.Has(wire.Leased) {
 		f.stuckSince = 0
-		if f.order != nil {
-			f.endOrder(fmt.Sprintf("%q has a lease", m.From))
+		if f.manual != nil {
+			f.endManual(fmt.Sprintf("%q has a lease", m.From))
 		}
 	}
 }
@@ -59,8 +59,8 @@ func (f *founder) handleReport(m *wire.Message) {
 // run returns the number of members with which to found an epoch now, or 0.
 func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 	lease := f.outline.Lease
-	if f.order != nil {
-		return f.runOrder(hello)
+	if f.manual != nil {
+		return f.runManual(hello)
 	}
 	if !m.served() && f.every(&f.helloAt, helloInterval(lease)) {
 		f.sendHellos(m, hello)
@@ -98,10 +98,10 @@ func (f *founder) ask(name string, hello *wire.Message) {
 	f.send(name, hello)
 }
 
-// runOrder does not take silence for consent, because a firewall may drop only this member's packets.
-func (f *founder) runOrder(hello func() *wire.Message) (size int) {
+// runManual does not take silence for consent, because a firewall may drop only this member's packets.
+func (f *founder) runManual(hello func() *wire.Message) (size int) {
 	lease, silent := f.outline.Lease, ""
-	if !f.every(&f.helloAt, orderAskInterval(lease)) {
+	if !f.every(&f.helloAt, manualAskInterval(lease)) {
 		return 0
 	}
 	for _, name := range f.peers {
@@ -112,18 +112,18 @@ func (f *founder) runOrder(hello func() *wire.Message) (size int) {
 			}
 		}
 	}
-	if waited := f.now - f.order.began; silent == "" && waited >= minOrderTime(lease) {
-		f.endOrder("")
+	if waited := f.now - f.manual.began; silent == "" && waited >= minManualWait(lease) {
+		f.endManual("")
 		return max(1, len(f.participants()))
-	} else if waited >= orderTimeout(lease) {
-		f.endOrder(fmt.Sprintf("memberlist lists %q as alive, but it does not answer", silent))
+	} else if waited >= manualTimeout(lease) {
+		f.endManual(fmt.Sprintf("memberlist lists %q as alive, but it does not answer", silent))
 	}
 	return 0
 }
 
-func (f *founder) endOrder(refusal string) {
-	f.order.Done, f.order.Refusal = true, refusal
-	f.order = nil
+func (f *founder) endManual(refusal string) {
+	f.manual.Done, f.manual.Refusal = true, refusal
+	f.manual = nil
 	f.ended++
 }
 
@@ -136,13 +136,13 @@ func (f *founder) evaluate() (size int) {
 	}
 	f.stuckSince = cmp.Or(f.stuckSince, f.now)
 	seats := f.outline.Seats
-	mayHaveState := len(seats) - count(seats, f.emptied)
+	mayHaveState := len(seats) - count(seats, f.lostState)
 	if mayHaveState <= len(seats)/2 {
 		return size // there is no committee, or it can never decide again
 	}
-	absent := count(seats, func(s state.Seat) bool { return f.hinders(s.Name) })
+	absent := count(seats, func(s state.Seat) bool { return f.isUnavailable(s.Name) })
 	waitedLong := f.now-f.stuckSince > stuckCommitteeTimeout(f.outline.Lease)
-	if absent <= len(seats)/2 && f.anyVoterEmptied() && waitedLong {
+	if absent <= len(seats)/2 && f.anyVoterLostState() && waitedLong {
 		// Voters have lost their state while the committee changed, and the rest cannot elect. The first view
 		// waits until all in sight have given up their seats.
 		return len(f.participants())
@@ -150,15 +150,15 @@ func (f *founder) evaluate() (size int) {
 	return 0
 }
 
-// anyVoterEmptied also counts the former voters of a joint consensus.
-func (f *founder) anyVoterEmptied() bool {
-	return slices.ContainsFunc(slices.Concat(f.outline.Seats, f.outline.Outgoing), f.emptied)
+// anyVoterLostState also counts the former voters of a joint consensus.
+func (f *founder) anyVoterLostState() bool {
+	return slices.ContainsFunc(slices.Concat(f.outline.Seats, f.outline.Outgoing), f.lostState)
 }
 
 // gathered returns how many members a founding needs, if all in sight report here and are that many. Otherwise it
 // returns 0. A group that was larger than Expect may be running on its other members, so all of them are needed.
 func (f *founder) gathered() int {
-	if f.justStartedAlone() || f.peers[0] != f.self.Name || slices.ContainsFunc(f.peers, f.hinders) {
+	if f.justStartedAlone() || f.peers[0] != f.self.Name || slices.ContainsFunc(f.peers, f.isUnavailable) {
 		return 0
 	}
 	participants := f.participants()
@@ -177,17 +177,17 @@ func (f *founder) justStartedAlone() bool { return len(f.peers) == 1 && f.now-or
 
 // participants returns the reports of those that could join a first view. Members that FlapHold keeps out of sight are among them.
 func (f *founder) participants() []report {
-	return slices.DeleteFunc(slices.Collect(maps.Values(f.reports)), func(r report) bool { return f.hinders(r.From) })
+	return slices.DeleteFunc(slices.Collect(maps.Values(f.reports)), func(r report) bool { return f.isUnavailable(r.From) })
 }
 
-// hinders reports whether a first view could not count on a member.
-func (f *founder) hinders(name string) bool {
+// isUnavailable reports whether a first view could not count on a member.
+func (f *founder) isUnavailable(name string) bool {
 	r, ok := f.reports[name]
 	return !ok || r.Has(wire.Unfit|wire.Leaving)
 }
 
-// emptied reports whether a voter has come back without its state.
-func (f *founder) emptied(s state.Seat) bool {
+// lostState reports whether a voter has come back without its state.
+func (f *founder) lostState(s state.Seat) bool {
 	r, ok := f.reports[s.Name]
 	return ok && r.Disk != s.Disk
 }

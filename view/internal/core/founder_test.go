@@ -43,7 +43,7 @@ func TestAfterHowManyLeasesTheRosterBootstraps(t *testing.T) {
 		never: {"a group runs": func(g *group) { g.m.answered, g.m.coordinator = g.now, "b" }},
 		3: {
 			"another member founds": func(g *group) { g.m.answered, g.outline.Number, g.m.coordinator = g.now, 0, "b" },
-			"Found was called":      func(g *group) { g.m.answered, g.outline.Number, g.ordered = g.now, 0, true },
+			"Found was called":      func(g *group) { g.m.answered, g.outline.Number, g.foundedManually = g.now, 0, true },
 		},
 	})
 }

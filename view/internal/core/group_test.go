@@ -48,7 +48,7 @@ func newGroup(names string) *group {
 	g := &group{c, c.voter.coordinator, &c.member, c.voter.state(), map[string]*process{}}
 	for _, p := range g.co.processes {
 		g.p[p.name] = p
-		p.spoke, p.acked, p.granted = c.now, 5, 5
+		p.renewedAt, p.acked, p.granted = c.now, 5, 5
 	}
 	g.co.settled, g.co.runAt = 5, c.now+time.Hour
 	g.m.standing = standing{

@@ -20,13 +20,13 @@ func (c *Core) HandleLossy(m *wire.Message) {
 	hasCoordinator := c.member.clock()-c.member.answered < c.outline.Lease
 	switch {
 	case m.Kind == wire.Renew && !m.Has(wire.Leaving):
-	case m.Kind == wire.Raft && claimsOffice(m) && hasCoordinator:
+	case m.Kind == wire.Raft && claimsLeadership(m) && hasCoordinator:
 	default:
 		c.Handle(m)
 	}
 }
 
-func claimsOffice(m *wire.Message) bool {
+func claimsLeadership(m *wire.Message) bool {
 	return slices.Contains([]pb.MessageType{pb.MsgPreVote, pb.MsgHeartbeat, pb.MsgApp, pb.MsgSnap}, decodeRaft(m.Raft).GetType())
 }
 

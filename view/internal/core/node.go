@@ -35,14 +35,14 @@ type node struct {
 	roster *roster  // nil without Config.Roster
 	floor  uint64   // this member wants higher tokens, also in later epochs
 
-	epoch     uint64
-	outline   state.Outline // the newest of this epoch
-	offset    uint64        // the newest State.Offset of this epoch
-	ordered   bool          // this member has founded the epoch at the program's request
-	crashes   crashes
-	dirty     bool          // the file is out of date
-	writeErr  error         // of the last write
-	writeTook time.Duration // the last write, up to maxWriteAllowance. Raft's timeouts grow with it, because each vote waits for two writes
+	epoch           uint64
+	outline         state.Outline // the newest of this epoch
+	offset          uint64        // the newest State.Offset of this epoch
+	foundedManually bool          // this member has founded the epoch at the program's request
+	crashes         crashes
+	dirty           bool          // the file is out of date
+	writeErr        error         // of the last write
+	writeTook       time.Duration // the last write, up to maxWriteAllowance. Raft's timeouts grow with it, because each vote waits for two writes
 
 	now, wall time.Duration
 	wake      time.Duration // when Run is due next

@@ -228,7 +228,7 @@ func TestCheckerNoticesBrokenRules(t *testing.T) {
 		"no settling": inOffice(func(c *coordinator) { c.settled = c.state().Number }),
 		"a new coordinator ignores old leases": inOffice(func(c *coordinator) {
 			for _, p := range c.processes {
-				if p.spoke == 0 {
+				if p.renewedAt == 0 {
 					p.leaseEnd = 0
 				}
 			}

@@ -73,7 +73,7 @@ func (p *process) isChangedBy(m *wire.Message) bool {
 
 // update records what a renewal says about its sender.
 func (p *process) update(now time.Duration, m *wire.Message, ready bool) {
-	p.spoke = now
+	p.renewedAt = now
 	p.via = m.Via
 	p.ready = ready
 	p.unfit = m.Has(wire.Unfit)

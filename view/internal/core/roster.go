@@ -112,7 +112,7 @@ func (f *founder) awaited() (names []string, why string) {
 		return names, silent
 	case where(r.names, func(name string) bool { return f.reports[name].Has(wire.Leased) }):
 		return names, "they have a lease, so a group is running"
-	case where(r.names, func(name string) bool { return f.hinders(name) && !f.reports[name].Has(wire.Abstains) }):
+	case where(r.names, func(name string) bool { return f.isUnavailable(name) && !f.reports[name].Has(wire.Abstains) }):
 		return names, "they cannot write their state, or have a job that has not returned"
 	case !where(r.names, func(name string) bool { return !f.reports[name].Has(wire.Abstains) }):
 		return slices.Clone(r.names), "each has left, or has a job that has not returned"
@@ -125,7 +125,7 @@ func (f *founder) awaited() (names []string, why string) {
 // evaluateRoster is step 1. It returns the size of the new group, or 0.
 func (f *founder) evaluateRoster(m *member) int {
 	r := f.roster
-	inStep2 := m.isAnswered() && m.coordinator == f.self.Name && !f.ordered
+	inStep2 := m.isAnswered() && m.coordinator == f.self.Name && !f.foundedManually
 	if inStep2 || m.inRunningGroup() {
 		f.stuckSince = 0
 		return 0
@@ -142,7 +142,7 @@ func (f *founder) evaluateRoster(m *member) int {
 	switch {
 	case m.isAnswered(): // a first view is under way, but the roster may be slow
 		patience = firstViewTimeout(f.outline.Lease, r.ended-r.began)
-	case count(f.outline.Seats, f.kept) <= len(f.outline.Seats)/2 && !f.justStartedAlone():
+	case count(f.outline.Seats, f.keptState) <= len(f.outline.Seats)/2 && !f.justStartedAlone():
 		patience = 0
 	}
 	if f.now-f.stuckSince < patience {
@@ -151,13 +151,15 @@ func (f *founder) evaluateRoster(m *member) int {
 	return len(r.names)
 }
 
-// kept reports whether a voter answers, and has its state.
-func (f *founder) kept(s state.Seat) bool { return f.reports[s.Name].Message != nil && !f.emptied(s) }
+// keptState reports whether a voter answers, and has its state.
+func (f *founder) keptState(s state.Seat) bool {
+	return f.reports[s.Name].Message != nil && !f.lostState(s)
+}
 
 // mayBegin reports whether a change may be the first view. With a roster, that is step 2.
 func (c *coordinator) mayBegin(change *state.Change) bool {
 	r := c.roster
-	if r == nil || c.ordered {
+	if r == nil || c.foundedManually {
 		return len(change.Joined) >= c.state().Size
 	}
 	return r.repeated && len(change.Joined) > 0 && len(c.absent(r.began, r.ended)) == 0
@@ -168,7 +170,7 @@ func (c *coordinator) absent(from, until time.Duration) []string {
 	present := map[string]bool{}
 	for _, p := range c.processes {
 		hasJoinedEpoch := (p.ready || p.abstains) && !p.unfit
-		atBothTimes := p.since <= from && until <= p.spoke
+		atBothTimes := p.since <= from && until <= p.renewedAt
 		if hasJoinedEpoch && atBothTimes {
 			present[p.name] = true
 		}

@@ -68,22 +68,22 @@ func (c *coordinator) maySwitch(members []*process) bool {
 	if s.Rules >= state.StandbyRules {
 		return true
 	}
-	mayBeOld := func(p *process) bool { return p.old || p.spoke == 0 }
+	mayBeOld := func(p *process) bool { return p.old || p.renewedAt == 0 }
 	if slices.ContainsFunc(members, mayBeOld) || len(s.Outgoing) > 0 {
 		return false
 	}
 	readsNewRules := func(seat state.Seat) bool {
 		return slices.ContainsFunc(c.processes, func(p *process) bool {
 			hasSeat := p.record != nil && p.record.Disk == seat.Disk
-			return hasSeat && !p.old && c.now-p.spoke < s.Lease
+			return hasSeat && !p.old && c.now-p.renewedAt < s.Lease
 		})
 	}
 	return count(s.Seats, readsNewRules) > len(s.Seats)/2
 }
 
-// addWishes adds to a change what the processes ask for beyond a place. members are those of the next view.
+// addRequests adds to a change what the processes ask for beyond a place. members are those of the next view.
 // It reports whether the change is needed for its token.
-func (c *coordinator) addWishes(change *state.Change, members []*process, maySwitch bool) (raises bool) {
+func (c *coordinator) addRequests(change *state.Change, members []*process, maySwitch bool) (raises bool) {
 	s := c.state()
 	floor := uint64(0)
 	for _, p := range c.processes {
@@ -96,7 +96,7 @@ func (c *coordinator) addWishes(change *state.Change, members []*process, maySwi
 	}
 	for _, p := range members {
 		wasOnStandby := p.member && p.record.Standby
-		if p.spoke > 0 && p.standby != wasOnStandby {
+		if p.renewedAt > 0 && p.standby != wasOnStandby {
 			change.Toggled = append(change.Toggled, p.boot)
 		}
 	}

@@ -88,7 +88,7 @@ func coordinatorOfTwo() *coordinator {
 	c.log.machine.State = s
 	for _, id := range []uint64{2, 1} {
 		s.Seats = append(s.Seats, state.Seat{Disk: id})
-		c.processes = append(c.processes, &process{boot: id, member: true, spoke: c.now, record: &state.Member{Disk: id}})
+		c.processes = append(c.processes, &process{boot: id, member: true, renewedAt: c.now, record: &state.Member{Disk: id}})
 	}
 	return c
 }
@@ -96,13 +96,13 @@ func coordinatorOfTwo() *coordinator {
 func TestWhatKeepsTheRulesFromSwitching(t *testing.T) {
 	for name, change := range map[string]func(*coordinator, *process){
 		"an old member":     func(_ *coordinator, p *process) { p.old = true },
-		"an unheard member": func(_ *coordinator, p *process) { p.spoke = 0 },
+		"an unheard member": func(_ *coordinator, p *process) { p.renewedAt = 0 },
 		"an old voter":      func(c *coordinator, _ *process) { c.processes[0].old = true },
-		"a silent voter":    func(c *coordinator, _ *process) { c.processes[0].spoke -= testLease },
+		"a silent voter":    func(c *coordinator, _ *process) { c.processes[0].renewedAt -= testLease },
 		"an unknown voter":  func(c *coordinator, _ *process) { c.processes[0].record = nil },
 		"a change of seats": func(c *coordinator, _ *process) { c.state().Outgoing = c.state().Seats },
 	} {
-		c, members := coordinatorOfTwo(), []*process{{spoke: origin}}
+		c, members := coordinatorOfTwo(), []*process{{renewedAt: origin}}
 		before := c.maySwitch(members)
 		change(c, members[0])
 		if after := c.maySwitch(members); !before || after {
@@ -122,7 +122,7 @@ func TestRaisedTokenNeedsAViewAndPerhapsNewRules(t *testing.T) {
 	}{{4, 0, true, false}, {5, 0, true, true}, {8, 3, true, true}, {5, 0, false, true}, {8, 0, false, false}} {
 		c, change := coordinatorOfTwo(), new(state.Change)
 		c.processes[0].floor = tc.floor
-		raises := c.addWishes(change, c.processes, tc.maySwitch)
+		raises := c.addRequests(change, c.processes, tc.maySwitch)
 		if raises != tc.raises || change.Offset != tc.offset || (change.Rules == state.StandbyRules) != (tc.offset > 0) {
 			t.Errorf("floor %d, maySwitch %v: raises = %v, Offset = %d, Rules = %v; want %v, %d, and StandbyRules only with an offset",
 				tc.floor, tc.maySwitch, raises, change.Offset, change.Rules, tc.raises, tc.offset)

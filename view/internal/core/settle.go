@@ -44,7 +44,7 @@ func (c *coordinator) oldestViewInUse() uint64 {
 // forgetOutsiders drops the processes outside the view that are silent and have no lease.
 func (c *coordinator) forgetOutsiders() {
 	c.processes = slices.DeleteFunc(c.processes, func(p *process) bool {
-		forget := !p.member && c.now > max(p.leaseEnd, p.spoke+c.lease())
+		forget := !p.member && c.now > max(p.leaseEnd, p.renewedAt+c.lease())
 		if forget {
 			delete(c.byBoot, p.boot)
 		}

@@ -181,8 +181,8 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 		return "no group is in sight, and with Expect 0 only Found begins one"
 	case c.epoch == 0 && len(c.peers) < expect:
 		return fmt.Sprintf("no group is in sight, and only %d of the %d members that Expect needs to bootstrap one", len(c.peers), expect)
-	case c.epoch == 0 && c.peers[0] == c.self.Name && slices.ContainsFunc(c.peers, c.founder.hinders):
-		return fmt.Sprintf("the bootstrap waits for %q, which does not report, is leaving, or cannot write", c.peers[slices.IndexFunc(c.peers, c.founder.hinders)])
+	case c.epoch == 0 && c.peers[0] == c.self.Name && slices.ContainsFunc(c.peers, c.founder.isUnavailable):
+		return fmt.Sprintf("the bootstrap waits for %q, which does not report, is leaving, or cannot write", c.peers[slices.IndexFunc(c.peers, c.founder.isUnavailable)])
 	case c.epoch == 0:
 		return fmt.Sprintf("%q bootstraps the group once it gets packets from all members in sight, and as many have an Expect as the highest demands", c.peers[0])
 	case !answered && spare < 0:

@@ -226,14 +226,14 @@ func evaluateDelay(lease time.Duration) time.Duration { return lease / 60 }
 // their state.
 func stuckCommitteeTimeout(lease time.Duration) time.Duration { return 3 * lease }
 
-// orderAskInterval is the time between two requests of Found to a peer that has not answered.
-func orderAskInterval(lease time.Duration) time.Duration { return lease / 20 }
+// manualAskInterval is the time between two requests of Found to a peer that has not answered.
+func manualAskInterval(lease time.Duration) time.Duration { return lease / 20 }
 
-// minOrderTime is how long Found listens for a member with a lease, even if all have answered.
-func minOrderTime(lease time.Duration) time.Duration { return lease / 4 }
+// minManualWait is how long Found listens for a member with a lease, even if all have answered.
+func minManualWait(lease time.Duration) time.Duration { return lease / 4 }
 
-// orderTimeout is how long Found waits for a peer that memberlist lists as alive.
-func orderTimeout(lease time.Duration) time.Duration { return 2 * lease }
+// manualTimeout is how long Found waits for a peer that memberlist lists as alive.
+func manualTimeout(lease time.Duration) time.Duration { return 2 * lease }
 
 // refusalTTL is for how long Status names an epoch that was too far ahead.
 func refusalTTL(lease time.Duration) time.Duration { return 4 * lease }

@@ -31,7 +31,7 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 		}
 	}
 	c.AdvertisePort = c.BindPort
-	if !o.serf.named {
+	if !o.serf.invokedAsSerf {
 		usualPort = c.BindPort
 	}
 	if o.advertise != "" {
@@ -40,7 +40,7 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 			return fmt.Errorf("-advertise %q: %w", o.advertise, err)
 		}
 		if c.AdvertiseAddr == "" || net.ParseIP(c.AdvertiseAddr).IsUnspecified() {
-			if !o.serf.named { // Serf's help gives 0.0.0.0 as the default
+			if !o.serf.invokedAsSerf { // Serf's help gives 0.0.0.0 as the default
 				return fmt.Errorf("-advertise %q: must have the IP address at which others reach this member", o.advertise)
 			}
 			c.AdvertiseAddr, c.AdvertisePort = "", c.BindPort

@@ -250,7 +250,7 @@ func (a *Agent) run() error {
 		case err := <-a.joinFailed:
 			return fmt.Errorf("cannot join: %w", err)
 		case <-nameTaken:
-			if a.o.serf.named {
+			if a.o.serf.invokedAsSerf {
 				return nil // as Serf's agent; the log has the cause
 			}
 			return fmt.Errorf("a living member has the name %q; give this agent another -name", a.o.name)
@@ -311,7 +311,7 @@ func (a *Agent) leave() error {
 			a.print(Line{Event: status.Event{Event: "stopped"}})
 			return nil
 		case <-a.process.Stop:
-			if time.Since(began) > signalEcho || a.o.serf.named {
+			if time.Since(began) > signalEcho || a.o.serf.invokedAsSerf {
 				return errors.New("second signal; others will report this member as failed")
 			}
 		}

@@ -18,7 +18,7 @@ func (l layers) checkBlanks() error {
 	o := l.o
 	given := func(name string) bool { return l.sources[name] != nil }
 	for name, empty := range map[string]bool{"start-join": len(o.serf.startJoin) == 0, "join": len(o.join) == 0 && o.serf.retryMax > 0} {
-		if o.serf.named && empty && given(name) {
+		if o.serf.invokedAsSerf && empty && given(name) {
 			return fmt.Errorf("-%s has no address; to start alone, leave it out", name)
 		}
 	}
@@ -44,7 +44,7 @@ func (l layers) checkBlanks() error {
 		{"name", o.name != "", "a name other than the host's"},
 	} {
 		_, isSet := o.lookupEnv(variableOf(s.name))
-		serfWouldStart := o.serf.named && serfBlanks[s.name] != "" && !isSet // Serf has no variables
+		serfWouldStart := o.serf.invokedAsSerf && serfBlanks[s.name] != "" && !isSet // Serf has no variables
 		switch {
 		case s.ok:
 		case l.blanks[s.name] != "" && serfWouldStart:

@@ -33,7 +33,7 @@ func (o *Options) check() error {
 		}
 		return fmt.Errorf("-%s %q: must be %s", flag, value, be)
 	}
-	return cmp.Or(errLevel, errGroup, errConfig, o.checkToken(), errOn, o.rpc.check(o.plain, o.serf.named),
+	return cmp.Or(errLevel, errGroup, errConfig, o.checkToken(), errOn, o.rpc.check(o.plain, o.serf.invokedAsSerf),
 		must(o.http == "" || errHTTP == nil, "http", o.http, "ip:port, such as 127.0.0.1:7980"),
 		must(!slices.Contains(strings.Split(o.group, "/"), ""), "group", o.group, "names of tags, such as zone/rack"),
 	)
@@ -117,9 +117,9 @@ func (o *Options) readTags() error {
 		return fmt.Errorf("-tags-file: %w; use the agent's user, or let this one read the file", err)
 	} else if err != nil {
 		return fmt.Errorf("-tags-file: %w; repair the file, or delete it to start with the configured tags", err)
-	} else if o.serf.named && o.serf.tagsFile != "" && len(o.tags) > 0 {
+	} else if o.serf.invokedAsSerf && o.serf.tagsFile != "" && len(o.tags) > 0 {
 		return errors.New("-tags-file excludes -tag, -role and tags in the settings; put these tags into the file")
-	} else if o.serf.named { // the file is all there is, so a tag that is no longer configured stays
+	} else if o.serf.invokedAsSerf { // the file is all there is, so a tag that is no longer configured stays
 		o.savedTags.base = nil
 	}
 	for _, from := range []struct {

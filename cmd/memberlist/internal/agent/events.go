@@ -95,7 +95,7 @@ func (a *Agent) print(l Line) {
 	l.Time = cmp.Or(l.Time, time.Now())
 	if a.o.JSON || a.o.events == "json" {
 		display.JSON(a.process.Out, l)
-	} else if !a.o.serf.named || a.o.stdin || a.o.events != "" { // Serf's agent has its events in the log
+	} else if !a.o.serf.invokedAsSerf || a.o.stdin || a.o.events != "" { // Serf's agent has its events in the log
 		fmt.Fprintln(a.process.Out, l.Format(timeLayout))
 	}
 }

@@ -39,7 +39,7 @@ var errPlainCluster = errors.New("the cluster is plain")
 
 // mayFollow reports whether an agent with these options may become plain.
 func (o *Options) mayFollow() bool {
-	if o.plain || o.serf.named || slices.ContainsFunc(o.join, isList) {
+	if o.plain || o.serf.invokedAsSerf || slices.ContainsFunc(o.join, isList) {
 		return false
 	}
 	needsSerf := func(s Setting) bool { return s.Source != "default" && !slices.Contains(plainFlags, s.Name) }
@@ -61,7 +61,7 @@ func (a *Agent) awaitPlainCluster() (plain bool) {
 	if len(a.o.join) == 0 {
 		return false
 	}
-	for a.o.mayFollow() && !a.ready.Load() && wait.Sleep(a.ctx, rereadAlone) {
+	for a.o.mayFollow() && !a.ready.Load() && wait.Sleep(a.ctx, aloneCheckInterval) {
 		if a.noticePlainCluster() {
 			return true
 		}

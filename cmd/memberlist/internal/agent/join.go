@@ -18,8 +18,8 @@ import (
 	"github.com/swimguard/memberlist/seeds"
 )
 
-// rereadAlone is how often an agent that is alone looks whether its seeds have turned out to be plain.
-const rereadAlone = 2 * time.Second
+// aloneCheckInterval is how often an agent that is alone looks whether its seeds have turned out to be plain.
+const aloneCheckInterval = 2 * time.Second
 
 // joinLoop joins all addresses of -join, and then keeps joining those at which no member is. So an agent may be
 // started before the others, and seeds may be replaced.
@@ -27,13 +27,13 @@ func (a *Agent) joinLoop() {
 	if plain, err := a.joinFirst(); plain || !a.retryJoin(err, a.o.serf.retryMax) {
 		return
 	}
-	for a.o.serf.named || !a.hasSeeds() {
+	for a.o.serf.invokedAsSerf || !a.hasSeeds() {
 		a.joinWhileAlone()
 		if !a.awaitSeeds(nil) || !a.retryJoin(a.joinAgain(), 0) { // -retry-max must not end an agent that has started well
 			return
 		}
 	}
-	if a.awaitPlainCluster() || !wait.Sleep(a.ctx, rereadAlone) {
+	if a.awaitPlainCluster() || !wait.Sleep(a.ctx, aloneCheckInterval) {
 		return
 	}
 	// Only the first cluster has earlier events to ignore. Package serf goes on ignoring them after a join that has failed.
@@ -76,7 +76,7 @@ func (a *Agent) joinWhileAlone() {
 			a.list.JoinContext(a.ctx, addrs)
 			next = time.Now().Add(a.o.serf.retryPause())
 		}
-		if !wait.Sleep(a.ctx, rereadAlone) {
+		if !wait.Sleep(a.ctx, aloneCheckInterval) {
 			return
 		}
 	}
@@ -178,7 +178,7 @@ func (a *Agent) join(ctx context.Context, addrs []string, replay bool) (answered
 	if answered > 0 {
 		a.console.steps.Info(fmt.Sprintf("joined: %d nodes", answered))
 	}
-	if a.o.serf.named { // Serf's agent does not come back to an address, so a seed can be taken out of the cluster
+	if a.o.serf.invokedAsSerf { // Serf's agent does not come back to an address, so a seed can be taken out of the cluster
 		for _, addr := range addrs {
 			a.list.Forget(addr)
 		}

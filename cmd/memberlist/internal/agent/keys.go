@@ -13,7 +13,7 @@ import (
 func (o *Options) keys(c *memberlist.Config) error {
 	var keys [][]byte
 	parse, read := usertext.ParseKey, keyfile.Read
-	if o.serf.named {
+	if o.serf.invokedAsSerf {
 		parse, read = usertext.ParseSerfKey, keyfile.ReadAsSerf
 	}
 	switch {

@@ -52,7 +52,7 @@ func LoadAsSerf(args []string, lookupEnv func(string) (string, bool)) (*Options,
 
 func load(args []string, lookupEnv func(string) (string, bool), asSerf bool) (*Options, error) {
 	o := &Options{args: args, lookupEnv: lookupEnv}
-	o.serf.named = asSerf
+	o.serf.invokedAsSerf = asSerf
 	o.serf.telemetry.dump = asSerf
 	l := layers{o: o, flags: new(flag.FlagSet), sources: map[string][]string{}, blanks: map[string]string{}}
 	o.AddFlags(l.flags)

@@ -38,7 +38,7 @@ func (a *Agent) openLog() error {
 	var own, taps slog.Handler = slog.NewTextHandler(errs, &slog.HandlerOptions{Level: level}), slog.NewTextHandler(&a.taps, &slog.HandlerOptions{Level: &a.taps})
 	if a.o.JSON {
 		own = slog.NewJSONHandler(errs, &slog.HandlerOptions{Level: level})
-	} else if a.o.serf.named {
+	} else if a.o.serf.invokedAsSerf {
 		a.console.out, a.taps.keep = a.process.Out, level
 		own = lineHandler{level: level, write: a.console.log}
 		taps = lineHandler{level: &a.taps, write: a.taps.send}
@@ -46,7 +46,7 @@ func (a *Agent) openLog() error {
 	all := []slog.Handler{own, taps}
 	telemetry := a.o.serf.telemetry
 	if telemetry.syslog {
-		w, err := dialSyslog(telemetry.facilityNumber(), map[bool]string{false: "memberlist", true: "serf"}[a.o.serf.named])
+		w, err := dialSyslog(telemetry.facilityNumber(), map[bool]string{false: "memberlist", true: "serf"}[a.o.serf.invokedAsSerf])
 		if err != nil {
 			return fmt.Errorf("-syslog: %w", err)
 		}
@@ -58,7 +58,7 @@ func (a *Agent) openLog() error {
 	}
 	a.log = slog.New(kindAdviser{fanout(all), a.o.plain})
 	a.console.steps = slog.New(slog.DiscardHandler)
-	if a.o.serf.named {
+	if a.o.serf.invokedAsSerf {
 		a.console.steps = a.log
 	}
 	return nil

@@ -162,7 +162,7 @@ func (a *Agent) eventLoop(in inbox) {
 // handleSerfEvent gets every event of package serf, in order. It must not wait. The status.Server
 // publishes joins, leaves and failures by itself.
 func (a *Agent) handleSerfEvent(e serf.Event) {
-	if a.o.serf.named {
+	if a.o.serf.invokedAsSerf {
 		a.log.Info("Received event: " + e.String())
 	}
 	a.callHandlersForSerf(e)
@@ -191,7 +191,7 @@ func (a *Agent) handleQuery(q *serf.Query) {
 		a.lastQuery.Store(q) // before the line is printed, because a program may answer it at once
 	}
 	a.server.Publish(messageEvent("query", q.SourceNode(), q.Name, q.Payload))
-	if q.Name == uptimeQuery && !a.o.serf.named && !a.isHandled(q) {
+	if q.Name == uptimeQuery && !a.o.serf.invokedAsSerf && !a.isHandled(q) {
 		// After an error, the member that asks reports this one as missing.
 		q.Respond([]byte(human.Duration(time.Since(a.started))))
 	}

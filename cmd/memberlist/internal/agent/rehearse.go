@@ -32,7 +32,7 @@ func (o *Options) Rehearse() (warnings []string, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		text = strings.TrimPrefix(text, "agent: ")
-		if o.serf.named {
+		if o.serf.invokedAsSerf {
 			text = withSerfsFlags(text)
 		}
 		if !slices.Contains(warnings, text) {

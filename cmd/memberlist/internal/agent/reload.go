@@ -46,7 +46,7 @@ type reloadResult struct {
 // reload is what SIGHUP does. Wrong settings change nothing, because Load and SetSealPolicy refuse them before
 // the first change.
 func (a *Agent) reload() (result reloadResult) {
-	next, err := load(a.o.args, a.o.lookupEnv, a.o.serf.named)
+	next, err := load(a.o.args, a.o.lookupEnv, a.o.serf.invokedAsSerf)
 	if err != nil {
 		return reloadResult{err: err}
 	}
@@ -106,7 +106,7 @@ func (a *Agent) reloadKeys(before, next *Options) error {
 	if next.keyVersion == before.keyVersion {
 		return nil
 	}
-	if next.serf.named { // Serf's users write the key for the next start, and reload for other reasons
+	if next.serf.invokedAsSerf { // Serf's users write the key for the next start, and reload for other reasons
 		a.log.Info("the keys in the settings count from the next start on")
 		return nil
 	}

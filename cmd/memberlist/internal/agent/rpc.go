@@ -79,7 +79,7 @@ func (a *Agent) serveRPC(l net.Listener) {
 			return a.taps.open(ctx, level)
 		},
 	}
-	if a.o.serf.named { // under its own name the agent shows no handlers, because they may hold secrets
+	if a.o.serf.invokedAsSerf { // under its own name the agent shows no handlers, because they may hold secrets
 		a.rpc.Handlers = func() []hooks.Handler { return a.current.Load().on.Handlers }
 	}
 	if l != nil {

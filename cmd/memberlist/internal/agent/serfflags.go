@@ -39,9 +39,9 @@ func asksForMDNS(name string) bool { return name == "discover" || strings.HasPre
 
 // dialect says how far the command line is that of Serf.
 type dialect struct {
-	named  bool   // the command is called serf
-	merges bool   // lists of flags and files add up, and an empty value replaces no other one
-	role   string // the strongest -role, which with merges wins over any tag of that name
+	invokedAsSerf bool   // the command is called serf
+	merges        bool   // lists of flags and files add up, and an empty value replaces no other one
+	role          string // the strongest -role, which with merges wins over any tag of that name
 
 	skipped []string // the directories of -config-dir that have no settings
 }
@@ -57,7 +57,7 @@ func addSerfNames(fs *flag.FlagSet) {
 
 // ownFlag returns our flag for a flag of either kind.
 func (d dialect) ownFlag(name string) string {
-	if d.named && name == "join" {
+	if d.invokedAsSerf && name == "join" {
 		return "start-join"
 	}
 	return cmp.Or(serfFlags[name], name)
@@ -81,7 +81,7 @@ var serfTimes = []string{"leave-timeout", "retry-interval", "reconnect-interval"
 func (d dialect) isUnset(name, value string) bool {
 	own := d.ownFlag(name)
 	span, err := time.ParseDuration(value)
-	isJoin := d.named && (own == "start-join" || own == "join") // Serf fails to join the empty address
+	isJoin := d.invokedAsSerf && (own == "start-join" || own == "join") // Serf fails to join the empty address
 	emptyCounts := own == "config" || isJoin || slices.Contains(keyFlags, own)
 	isNumber := own == "protocol" || own == "retry-max" || strings.HasSuffix(own, "-size-limit")
 	noText := value == "" && !emptyCounts
@@ -93,7 +93,7 @@ func (d dialect) isUnset(name, value string) bool {
 
 // translate returns args with our names in place of Serf's, and sets the tags. It leaves most mistakes to option.Parse.
 func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, err error) {
-	d.merges = d.named || slices.ContainsFunc(args, regexp.MustCompile(`^--?(config-(file|dir)|event-handler|retry-join)(=|$)`).MatchString)
+	d.merges = d.invokedAsSerf || slices.ContainsFunc(args, regexp.MustCompile(`^--?(config-(file|dir)|event-handler|retry-join)(=|$)`).MatchString)
 	var tags []string
 	hasEnded := false // by --
 	for i := 0; i < len(args); i++ {
@@ -142,7 +142,7 @@ func (d *dialect) translateFlag(name, value string, tags *[]string) (word string
 	}
 	own := d.ownFlag(name)
 	text := d.ownValue(name, value)
-	isSerfsConfig := d.named && own == "config" && name != own
+	isSerfsConfig := d.invokedAsSerf && own == "config" && name != own
 	switch {
 	case d.isUnset(name, value):
 		return ""
@@ -158,7 +158,7 @@ func (d *dialect) translateFlag(name, value string, tags *[]string) (word string
 
 // addTag appends a key=value. Under Serf the last value of a tag wins.
 func (d *dialect) addTag(tags []string, tag string) []string {
-	if d.named {
+	if d.invokedAsSerf {
 		key, _, _ := strings.Cut(tag, "=")
 		tags = slices.DeleteFunc(tags, func(old string) bool { return strings.HasPrefix(old, key+"=") })
 	}

@@ -85,7 +85,7 @@ func (o *serfOptions) apply(c *serf.Config) {
 	c.DisableCoordinates, c.ValidateNodeNames = from.DisableCoordinates, from.ValidateNodeNames
 	c.ProtocolVersion = uint8(o.protocol)
 	c.EnableNameConflictResolution = !o.noNaming
-	if o.named { // handlers that were written for Serf count on that
+	if o.invokedAsSerf { // handlers that were written for Serf count on that
 		c.CoalescePeriod, c.QuiescentPeriod = 3*time.Second, time.Second
 		c.UserCoalescePeriod, c.UserQuiescentPeriod = 3*time.Second, time.Second
 		c.BroadcastTimeout = max(c.BroadcastTimeout, time.Second)
@@ -103,7 +103,7 @@ func (o *serfOptions) leavesOn(signal os.Signal) bool {
 
 // retryPause returns the time between two attempts of -join, or 0 if no flag asks for Serf's way to retry.
 func (o *serfOptions) retryPause() time.Duration {
-	if !o.named && o.retryInterval == 0 && o.retryMax <= 0 {
+	if !o.invokedAsSerf && o.retryInterval == 0 && o.retryMax <= 0 {
 		return 0
 	}
 	return max(cmp.Or(o.retryInterval, 30*time.Second), time.Second)

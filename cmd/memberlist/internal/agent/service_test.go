@@ -67,7 +67,7 @@ func TestListsToJoinAreReadAgain(t *testing.T) {
 		open("c", "")
 		open("d", "-join-once -join file:seeds").shows("exit cannot join")
 		writeIn(t, ".", "seeds", "# 10.0.0.3\n10.0.0.2 # b\n")
-		time.Sleep(rereadAlone)
+		time.Sleep(aloneCheckInterval)
 		a.shows("joined    b")
 		writeIn(t, ".", "more", "10.0.0.3:7946\n")
 		time.Sleep(20 * time.Second)

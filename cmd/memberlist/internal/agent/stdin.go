@@ -32,8 +32,8 @@ const StdinUsage = `  event NAME [TEXT]                      tell all members: e
   answer TEXT                            answer the last other query, in 30 s
   any other line, and each with -plain   all other agents print it as a message`
 
-// order is a line of standard input.
-type order struct {
+// inputLine is a line of standard input.
+type inputLine struct {
 	verb, topic, payload string
 	tags                 Tags
 }
@@ -43,7 +43,7 @@ var tagOption = regexp.MustCompile(`\s+--?tag(?:(?:=|\s+)(\S*)|$)`)
 
 var errUnknownWord = errors.New("unknown word")
 
-func parseOrder(line string) (o order, err error) {
+func parseInputLine(line string) (o inputLine, err error) {
 	if verb, _ := cutWord(line); verb == "query" {
 		for _, option := range tagOption.FindAllStringSubmatch(line, -1) {
 			if err := o.tags.Set(option[1]); err != nil {
@@ -135,16 +135,16 @@ func (a *Agent) stdinLoop() {
 
 // handleLine carries out a line. It calls explain for a message that may be a mistyped order.
 func (a *Agent) handleLine(line string, explain func()) {
-	o, err := parseOrder(line)
+	o, err := parseInputLine(line)
 	switch {
 	case line == "", !a.o.plain && strings.TrimSpace(line) == "":
 		return
 	case a.o.plain:
-		o = order{verb: "message"}
+		o = inputLine{verb: "message"}
 		err = a.say(line)
 	case errors.Is(err, errUnknownWord):
 		explain()
-		o = order{verb: "message"}
+		o = inputLine{verb: "message"}
 		err = a.say(line)
 	case err != nil:
 		fmt.Fprintf(a.process.Err, "memberlist agent: %v. Type one of:\n%s\n", err, StdinUsage)
@@ -157,7 +157,7 @@ func (a *Agent) handleLine(line string, explain func()) {
 	}
 }
 
-func (a *Agent) carryOut(o order) error {
+func (a *Agent) carryOut(o inputLine) error {
 	switch o.verb {
 	case "event":
 		return a.node.UserEvent(o.topic, []byte(o.payload), false)
@@ -168,7 +168,7 @@ func (a *Agent) carryOut(o order) error {
 }
 
 // askAndPrint does not wait for the answers, because the next line may be one of them.
-func (a *Agent) askAndPrint(o order) error {
+func (a *Agent) askAndPrint(o inputLine) error {
 	m := Message{Topic: o.topic, Payload: o.payload, Tags: o.tags}
 	if o.topic != uptimeQuery {
 		m.Timeout = typingTimeout

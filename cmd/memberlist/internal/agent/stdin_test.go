@@ -157,7 +157,7 @@ func TestParseOrder(t *testing.T) {
 		"query load -tag =1":               `-tag "=1": must be key=value`,
 		"query load -tag a=1 -tag a=2":     `-tag "a=2": the key "a" is given twice`,
 	} {
-		o, err := parseOrder(line)
+		o, err := parseInputLine(line)
 		got := strings.Join([]string{o.verb, o.topic, o.payload, o.tags.String()}, "|")
 		if err != nil {
 			got = err.Error()

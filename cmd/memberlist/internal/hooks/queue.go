@@ -26,13 +26,13 @@ type queue struct {
 
 	dropped atomic.Int64 // since the last line in the log
 
-	mu      sync.Mutex
-	changed sync.Cond
-	urgent  []*Event // with alertsFirst: the alerts, each behind the earlier events about its subject
-	usual   []*Event
-	alerts  int // waiting events other than user events and queries
-	closed  bool
-	movedAt time.Time // when an event was last taken, or came into the empty queue
+	mu          sync.Mutex
+	changed     sync.Cond
+	urgent      []*Event // with alertsFirst: the alerts, each behind the earlier events about its subject
+	usual       []*Event
+	nonMessages int // waiting events other than user events and queries
+	closed      bool
+	movedAt     time.Time // when an event was last taken, or came into the empty queue
 }
 
 func newQueue(size int) *queue {
@@ -62,12 +62,12 @@ func (q *queue) push(e *Event) {
 	}
 	if len(q.urgent)+len(q.usual) >= size {
 		q.countDrop()
-		if e.isMessage() && q.alerts > 0 {
+		if e.isMessage() && q.nonMessages > 0 {
 			return
 		}
 		q.shift(&q.usual, &q.urgent)
 	}
-	q.countAlert(e, 1)
+	q.countNonMessage(e, 1)
 	q.usual = append(q.usual, e)
 	if q.alertsFirst && e.beginsAlert() {
 		for _, waiting := range q.usual {
@@ -86,7 +86,7 @@ func (q *queue) shift(lists ...*[]*Event) *Event {
 		if events := *list; len(events) > 0 {
 			e := events[0]
 			events[0], *list = nil, events[1:]
-			q.countAlert(e, -1)
+			q.countNonMessage(e, -1)
 			return e
 		}
 	}
@@ -118,8 +118,8 @@ func (q *queue) countDrop() {
 	count("dropped", 1)
 }
 
-func (q *queue) countAlert(e *Event, n int) {
+func (q *queue) countNonMessage(e *Event, n int) {
 	if !e.isMessage() {
-		q.alerts += n
+		q.nonMessages += n
 	}
 }

@@ -112,7 +112,7 @@ func (s *session) printAnswers(name string, asJSON, withAcks bool) error {
 			s.say("Response from '%s': %s", human.Text(r.From), s.harmless(strings.TrimSuffix(string(r.Payload), "\n")))
 		}
 	}) {
-		return errSaid
+		return errAlreadyReported
 	} else if asJSON {
 		return printJSON(out, fields{"Acks": acks, "Responses": answers})
 	} else if withAcks {
@@ -173,7 +173,7 @@ func (s *session) evaluateAcks(alive, acks map[string]int) (err error) {
 	complain := func(heading string, names []string, advice string) {
 		if len(names) > 0 {
 			s.say("%s\n\t%s\n%s", heading, strings.Join(names, "\n\t"), advice)
-			err = errSaid
+			err = errAlreadyReported
 		}
 	}
 	among := func(all map[string]int, wanted func(string) bool) []string {
