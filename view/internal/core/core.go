@@ -62,7 +62,7 @@ func New(conf Config, wall time.Duration) (c *Core, err error) {
 		c.roster = new(roster)
 	}
 	c.self = state.Member{Name: conf.Name, Zone: conf.Zone, Boot: c.rand.Uint64(), Disk: c.rand.Uint64(), Durable: conf.Durable, Wants: conf.Settings}
-	c.outline.Settings = conf.Settings
+	c.summary.Settings = conf.Settings
 	c.member = member{node: &c.node, holds: map[string]*hold{}, standby: conf.Standby, drainer: drainer{drain: conf.Drain, limit: conf.Drain}}
 	c.founder = founder{node: &c.node, expect: conf.Expect, reports: map[string]report{}}
 	if f := conf.Stored; f != nil {
@@ -71,7 +71,7 @@ func New(conf Config, wall time.Duration) (c *Core, err error) {
 		c.restored = f.Seat > 0
 		c.self.Disk = f.Disk
 		if f.Epoch > 0 {
-			c.epoch, c.outline = f.Epoch, f.Outline
+			c.epoch, c.summary = f.Epoch, f.Summary
 		}
 		if f.Seat > 0 {
 			err = guard(func() { c.voter = newVoter(&c.node, f.Seat, storedLog(f)) })
@@ -96,8 +96,8 @@ func (c *Core) Advance(t Time) {
 
 // Run does what is due, and returns the monotonic time of the next step.
 func (c *Core) Run() time.Duration {
-	c.wake = c.now + c.outline.Lease
-	if c.writeErr != nil && c.due(c.writeAt+c.outline.Lease) {
+	c.wake = c.now + c.summary.Lease
+	if c.writeErr != nil && c.due(c.writeAt+c.summary.Lease) {
 		c.dirty = true
 	}
 	c.member.run()
@@ -118,14 +118,14 @@ func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 	if c.needsWrite() {
 		c.writeAt = c.now
 		c.dirty = false
-		c.gate.writing = new(c.summary())
-		file = &wire.File{Name: c.self.Name, Disk: c.self.Disk, Epoch: c.epoch, Outline: c.outline, Offset: c.offset, Floor: c.floor}
+		c.gate.writing = new(c.currentFileState())
+		file = &wire.File{Name: c.self.Name, Disk: c.self.Disk, Epoch: c.epoch, Summary: c.summary, Offset: c.offset, Floor: c.floor}
 		if c.voter != nil {
 			file.Seat = c.voter.seat
 			c.voter.log.store(file)
 		}
 	}
-	if c.writeErr != nil && c.outline.Rev == 1 && c.outline.Seated(c.self.Disk) {
+	if c.writeErr != nil && c.summary.Rev == 1 && c.summary.Seated(c.self.Disk) {
 		c.outbox = nil // nobody may learn of an epoch that its founder could forget
 	}
 	return file, c.release()
@@ -144,8 +144,8 @@ func (c *Core) Wrote(err error) {
 	if (err == nil) != (c.writeErr == nil) {
 		c.emit(Note{Kind: Wrote, Err: err})
 	}
-	c.writeTook = min(c.now-c.writeAt, maxWriteAllowance(c.outline.Lease))
-	if c.writeTook > slowWriteTime(c.outline.Lease) {
+	c.writeTook = min(c.now-c.writeAt, maxWriteAllowance(c.summary.Lease))
+	if c.writeTook > slowWriteTime(c.summary.Lease) {
 		c.emit(Note{Kind: SlowWrite, Took: c.now - c.writeAt})
 	}
 	c.writeErr = err
@@ -160,7 +160,7 @@ func (c *Core) Wrote(err error) {
 }
 
 // NeedsPeers reports whether SetPeers matters now. A member with a lease and without a seat needs only the committee.
-func (c *Core) NeedsPeers() bool { return !c.member.served() || c.outline.Seated(c.self.Disk) }
+func (c *Core) NeedsPeers() bool { return !c.member.served() || c.summary.Seated(c.self.Disk) }
 
 // SetPeers takes the sorted names of the members that have a channel, with this one, and those that memberlist suspects. It keeps both.
 func (c *Core) SetPeers(names []string, suspects map[string]bool) {

@@ -15,12 +15,12 @@ func fillDisk(g *group)       { g.Wrote(io.ErrShortWrite) }
 func contradictRaft(g *group) { g.withVoter(func(*voter) { panic("contradiction") }) }
 
 func TestWhichChangesAMemberStores(t *testing.T) {
-	var next state.Outline
+	var next state.Summary
 	outcomes(t, func(g *group) {
-		next = g.outline
+		next = g.summary
 		next.Rev++
 	}, func(g *group) bool {
-		g.Handle(&wire.Message{Kind: wire.Hello, Epoch: g.epoch, Outline: &next})
+		g.Handle(&wire.Message{Kind: wire.Hello, Epoch: g.epoch, Summary: &next})
 		writes, _ := g.Pending()
 		return writes
 	}, map[bool]when{false: {"only the number": func(*group) { next.Number++ }}, true: {
@@ -34,12 +34,12 @@ func TestWhichChangesAMemberStores(t *testing.T) {
 func TestVoterStandsStillAfterAFailedWrite(t *testing.T) {
 	g := newGroup("abc")
 	fillDisk(g)
-	before := g.summary()
+	before := g.currentFileState()
 	forNewSeat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(9)), Term: new(uint64(9))}
 	g.Handle(&wire.Message{Kind: wire.Raft, Epoch: g.epoch, ToDisk: g.self.Disk, Raft: must(proto.Marshal(forNewSeat))})
 	g.now += testLease / 2
 	g.Run()
-	if after := g.summary(); after != before || len(g.outbox) > 0 {
+	if after := g.currentFileState(); after != before || len(g.outbox) > 0 {
 		t.Errorf("from %+v to %+v, with %d messages", before, after, len(g.outbox))
 	}
 }

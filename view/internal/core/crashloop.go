@@ -20,7 +20,7 @@ func (n *node) recordFailures(names []string) {
 	maps.DeleteFunc(n.crashes, func(_ string, c crash) bool { return c.until <= n.now })
 	for _, name := range names {
 		if _, again := n.crashes[name]; again || len(n.crashes) < state.MaxMembers {
-			n.crashes[name] = crash{n.now + crashLoopTime(n.outline.Lease), again}
+			n.crashes[name] = crash{n.now + crashLoopTime(n.summary.Lease), again}
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (m *member) returned(h *hold) {
 	if m.clock()-h.revoked > m.drain {
 		m.resetAt = m.clock() + m.limit + relapse
 	}
-	m.renewAt = min(m.renewAt, m.clock()+returnReportDelay(m.outline.Lease)) // other members wait for this update
+	m.renewAt = min(m.renewAt, m.clock()+returnReportDelay(m.summary.Lease)) // other members wait for this update
 	m.ending--
 	if m.ending == 0 {
 		m.renewNow()

@@ -13,11 +13,11 @@ const unknownViews = 100_000
 
 // hello returns what this member remembers of the group. A voter can know more than it has learned as a member.
 func (c *Core) hello() *wire.Message {
-	o := c.outline
+	o := c.summary
 	if v := c.voter; v != nil && c.writeErr == nil && v.state().Rev > o.Rev {
-		o = v.state().Outline
+		o = v.state().Summary
 	}
-	m := &wire.Message{Kind: wire.Hello, Disk: c.self.Disk, Expect: c.founder.expect, Outline: &o}
+	m := &wire.Message{Kind: wire.Hello, Disk: c.self.Disk, Expect: c.founder.expect, Summary: &o}
 	m.Set(wire.Leased, c.member.leased())
 	drainsWithoutLease := c.member.ending > 0 && !c.member.leased()
 	m.Set(wire.Unfit, c.writeErr != nil || drainsWithoutLease)
@@ -32,22 +32,22 @@ func (c *Core) handleHello(m *wire.Message) {
 		c.emit(Note{Kind: EpochRefused, Epoch: m.Epoch, Name: m.From})
 		return
 	}
-	if m.Epoch != c.epoch && m.Has(wire.Leaving) && m.Outline.Size == 0 {
+	if m.Epoch != c.epoch && m.Has(wire.Leaving) && m.Summary.Size == 0 {
 		return // all have left that group, and its voters are about to go
 	}
 	olderStillRuns := m.Epoch < c.epoch && m.Has(wire.Call|wire.Leased)
 	rivalEpoch := m.Epoch > c.epoch || olderStillRuns
-	if rivalEpoch && m.Outline.Number > 0 && c.member.served() {
+	if rivalEpoch && m.Summary.Number > 0 && c.member.served() {
 		c.emit(Note{Kind: EpochsMet, Epoch: m.Epoch, Name: m.From})
 	}
 	if m.Epoch > c.epoch {
-		c.adopt(m.Epoch, m.Outline)
+		c.adopt(m.Epoch, m.Summary)
 		c.emit(Note{Kind: EpochJoined, Epoch: m.Epoch, Name: m.From})
 	}
 	if m.Epoch == c.epoch {
-		c.remember(m.Outline)
+		c.remember(m.Summary)
 	}
-	if m.Epoch < c.epoch || m.Outline.Rev < c.outline.Rev || m.Has(wire.Ask) {
+	if m.Epoch < c.epoch || m.Summary.Rev < c.summary.Rev || m.Has(wire.Ask) {
 		c.send(m.From, c.hello())
 	}
 	if !m.Has(wire.Call) {
@@ -60,16 +60,16 @@ func (c *Core) handleHello(m *wire.Message) {
 
 // adopt gives up the lease, the seat and the views for a higher epoch. An epoch always comes with its committee, so
 // that this member cannot help to found another one beside it.
-func (c *Core) adopt(epoch uint64, o *state.Outline) {
+func (c *Core) adopt(epoch uint64, o *state.Summary) {
 	if c.offset > 0 { // the clock does not lift the new epoch above raised tokens
-		c.floor = max(c.floor, min(c.epoch+c.outline.Number+c.offset+unknownViews, state.MaxToken))
+		c.floor = max(c.floor, min(c.epoch+c.summary.Number+c.offset+unknownViews, state.MaxToken))
 	}
 	c.offset = 0
 	c.foundedManually = false
 	c.restored = false
 	clear(c.crashes)
 	c.epoch = epoch
-	c.outline = *o
+	c.summary = *o
 	c.voter = nil
 	c.dirty = true
 	c.member.reset()
@@ -80,12 +80,12 @@ func (c *Core) adopt(epoch uint64, o *state.Outline) {
 // holder for one lease after that, because a member out of sight may have a lease of an earlier epoch.
 func (c *Core) found(size int) {
 	seat := state.Seat{ID: 1, Name: c.self.Name, Zone: c.self.Zone, Disk: c.self.Disk}
-	first := &state.State{Outline: state.Outline{Rev: 1, Size: size, Settings: c.self.Wants, Seats: []state.Seat{seat}}}
-	log := firstLog(&state.Machine{State: first, NextSeat: 2, Wait: max(first.Lease, c.outline.Lease), WaitFor: 1})
+	first := &state.State{Summary: state.Summary{Rev: 1, Size: size, Settings: c.self.Wants, Seats: []state.Seat{seat}}}
+	log := firstLog(&state.Machine{State: first, NextSeat: 2, Wait: max(first.Lease, c.summary.Lease), WaitFor: 1})
 	// The random part tells two founders of one instant apart. The clock has passed it before the first token is used.
 	spread := c.rand.Uint64N(micros(epochSpread(first.Lease)))
-	aboveOldTokens := c.epoch + c.outline.Number + unknownViews
-	c.adopt(max(micros(c.wall), aboveOldTokens)+spread, &first.Outline)
+	aboveOldTokens := c.epoch + c.summary.Number + unknownViews
+	c.adopt(max(micros(c.wall), aboveOldTokens)+spread, &first.Summary)
 	c.voter = newVoter(&c.node, seat.ID, log)
 	c.emit(Note{Kind: EpochFounded, Epoch: c.epoch})
 }

@@ -47,7 +47,7 @@ func (f *founder) handleReport(m *wire.Message) {
 	if _, known := f.reports[m.From]; known || len(f.reports) < state.MaxMembers {
 		f.reports[m.From] = report{m, f.now}
 	}
-	f.evaluateAt = min(f.evaluateAt, f.now+evaluateDelay(f.outline.Lease))
+	f.evaluateAt = min(f.evaluateAt, f.now+evaluateDelay(f.summary.Lease))
 	if m.Has(wire.Leased) {
 		f.stuckSince = 0
 		if f.manual != nil {
@@ -58,7 +58,7 @@ func (f *founder) handleReport(m *wire.Message) {
 
 // run returns the number of members with which to found an epoch now, or 0.
 func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
-	lease := f.outline.Lease
+	lease := f.summary.Lease
 	if f.manual != nil {
 		return f.runManual(hello)
 	}
@@ -68,7 +68,7 @@ func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 	if len(f.reports) == 0 || !f.every(&f.evaluateAt, evaluateInterval(lease)) {
 		return 0
 	}
-	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > reportTTL(r.Outline.Lease) })
+	maps.DeleteFunc(f.reports, func(_ string, r report) bool { return f.now-r.at > reportTTL(r.Summary.Lease) })
 	if f.roster != nil {
 		return f.evaluateRoster(m)
 	}
@@ -81,7 +81,7 @@ func (f *founder) sendHellos(m *member, hello func() *wire.Message) {
 	f.send(f.peers[f.rand.IntN(len(f.peers))], hello()) // it answers if it knows more
 	if m.tries > maxGoodTries {
 		// Status needs these answers, because memberlist may take many seconds to find a failure.
-		for _, s := range f.outline.Seats {
+		for _, s := range f.summary.Seats {
 			f.ask(s.Name, hello())
 		}
 	}
@@ -100,7 +100,7 @@ func (f *founder) ask(name string, hello *wire.Message) {
 
 // runManual does not take silence for consent, because a firewall may drop only this member's packets.
 func (f *founder) runManual(hello func() *wire.Message) (size int) {
-	lease, silent := f.outline.Lease, ""
+	lease, silent := f.summary.Lease, ""
 	if !f.every(&f.helloAt, manualAskInterval(lease)) {
 		return 0
 	}
@@ -135,13 +135,13 @@ func (f *founder) evaluate() (size int) {
 		return 0
 	}
 	f.stuckSince = cmp.Or(f.stuckSince, f.now)
-	seats := f.outline.Seats
+	seats := f.summary.Seats
 	mayHaveState := len(seats) - count(seats, f.lostState)
 	if mayHaveState <= len(seats)/2 {
 		return size // there is no committee, or it can never decide again
 	}
 	absent := count(seats, func(s state.Seat) bool { return f.isUnavailable(s.Name) })
-	waitedLong := f.now-f.stuckSince > stuckCommitteeTimeout(f.outline.Lease)
+	waitedLong := f.now-f.stuckSince > stuckCommitteeTimeout(f.summary.Lease)
 	if absent <= len(seats)/2 && f.anyVoterLostState() && waitedLong {
 		// Voters have lost their state while the committee changed, and the rest cannot elect. The first view
 		// waits until all in sight have given up their seats.
@@ -152,7 +152,7 @@ func (f *founder) evaluate() (size int) {
 
 // anyVoterLostState also counts the former voters of a joint consensus.
 func (f *founder) anyVoterLostState() bool {
-	return slices.ContainsFunc(slices.Concat(f.outline.Seats, f.outline.Outgoing), f.lostState)
+	return slices.ContainsFunc(slices.Concat(f.summary.Seats, f.summary.Outgoing), f.lostState)
 }
 
 // gathered returns how many members a founding needs, if all in sight report here and are that many. Otherwise it
@@ -166,14 +166,14 @@ func (f *founder) gathered() int {
 	for _, r := range participants {
 		expect = max(expect, r.Expect)
 	}
-	if count(participants, func(r report) bool { return r.Expect > 0 }) < expect || len(participants) < f.outline.Size {
+	if count(participants, func(r report) bool { return r.Expect > 0 }) < expect || len(participants) < f.summary.Size {
 		return 0
 	}
-	return max(expect, f.outline.Size)
+	return max(expect, f.summary.Size)
 }
 
 // justStartedAlone reports whether the program may still be about to join a cluster that has a group.
-func (f *founder) justStartedAlone() bool { return len(f.peers) == 1 && f.now-origin < f.outline.Lease }
+func (f *founder) justStartedAlone() bool { return len(f.peers) == 1 && f.now-origin < f.summary.Lease }
 
 // participants returns the reports of those that could join a first view. Members that FlapHold keeps out of sight are among them.
 func (f *founder) participants() []report {

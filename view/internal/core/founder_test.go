@@ -15,7 +15,7 @@ func (g *group) loseGroup() {
 	g.m.leaseEnd, g.m.answered = 0, 0
 	g.roster = &roster{names: g.peers, repeated: true, began: g.now, ended: g.now}
 	for _, m := range g.s.Members {
-		g.founder.handleReport(&wire.Message{From: m.Name, Disk: m.Disk, Expect: 1, Outline: &g.outline})
+		g.founder.handleReport(&wire.Message{From: m.Name, Disk: m.Disk, Expect: 1, Summary: &g.summary})
 	}
 }
 
@@ -39,11 +39,11 @@ func TestAfterHowManyLeasesTheRosterBootstraps(t *testing.T) {
 				delete(g.founder.reports, "c")
 			},
 		},
-		1:     {"voters may elect": asItIs, "just started alone": func(g *group) { g.peers, g.outline.Seats = g.peers[:1], nil }},
+		1:     {"voters may elect": asItIs, "just started alone": func(g *group) { g.peers, g.summary.Seats = g.peers[:1], nil }},
 		never: {"a group runs": func(g *group) { g.m.answered, g.m.coordinator = g.now, "b" }},
 		3: {
-			"another member founds": func(g *group) { g.m.answered, g.outline.Number, g.m.coordinator = g.now, 0, "b" },
-			"Found was called":      func(g *group) { g.m.answered, g.outline.Number, g.foundedManually = g.now, 0, true },
+			"another member founds": func(g *group) { g.m.answered, g.summary.Number, g.m.coordinator = g.now, 0, "b" },
+			"Found was called":      func(g *group) { g.m.answered, g.summary.Number, g.foundedManually = g.now, 0, true },
 		},
 	})
 }
@@ -88,7 +88,7 @@ func TestHowOftenTheRosterIsRead(t *testing.T) {
 		}
 		return g.wake - g.now
 	}, map[time.Duration]when{
-		0: {"the first time": func(g *group) { g.roster.ended, g.m.answered, g.outline.Lease = 0, g.now, state.MaxLease }},
+		0: {"the first time": func(g *group) { g.roster.ended, g.m.answered, g.summary.Lease = 0, g.now, state.MaxLease }},
 		testLease / 4: {
 			"the first of the roster": func(g *group) { g.peers = []string{"0", "a"} },
 			"the first in sight":      func(g *group) { g.roster.names = nil },
@@ -138,7 +138,7 @@ func TestFoundingWaitsForAllInSight(t *testing.T) {
 		false: {
 			"one is silent":              func(g *group) { delete(g.founder.reports, "b") },
 			"just started alone":         func(g *group) { g.peers = g.peers[:1] },
-			"reports before a new epoch": func(g *group) { g.adopt(200, &g.s.Outline) },
+			"reports before a new epoch": func(g *group) { g.adopt(200, &g.s.Summary) },
 			"reports before Found":       func(g *group) { g.Found() },
 			"old reports": func(g *group) {
 				g.now += testLease
@@ -183,7 +183,7 @@ func TestWhenVotersThatCannotElectAreReplaced(t *testing.T) {
 			g.founder.reports["e"].Flags = 0
 		},
 		"an epoch has just begun": func(g *group) {
-			g.adopt(200, &g.s.Outline)
+			g.adopt(200, &g.s.Summary)
 			g.loseGroup()
 			g.founder.reports["a"].Disk = emptyDir
 		},

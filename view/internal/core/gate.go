@@ -34,8 +34,8 @@ import (
 
 // gate holds the messages that wait for the disk.
 type gate struct {
-	stored  summary    // of the last write that succeeded
-	writing *summary   // of the write under way, or nil
+	stored  fileState  // of the last write that succeeded
+	writing *fileState // of the write under way, or nil
 	covered []Outgoing // wait for that write
 	later   []Outgoing // wait for the one after it
 	freed   []Outgoing // their write has succeeded
@@ -47,17 +47,17 @@ type basis struct {
 	settings                   state.Settings
 }
 
-// summary is what the rule needs to know of a file, or of the state in memory.
-type summary struct {
+// fileState is what the rule needs to know of a file, or of the state in memory.
+type fileState struct {
 	basis
 	seat, term   uint64
 	last, commit uint64 // indexes in Raft's log
 	applied      *state.State
 }
 
-func (c *Core) summary() summary {
-	b := basis{disk: c.self.Disk, epoch: c.epoch, offset: c.offset, floor: c.floor, settings: c.outline.Settings}
-	s := summary{basis: b, applied: noState}
+func (c *Core) currentFileState() fileState {
+	b := basis{disk: c.self.Disk, epoch: c.epoch, offset: c.offset, floor: c.floor, settings: c.summary.Settings}
+	s := fileState{basis: b, applied: noState}
 	if v := c.voter; v != nil {
 		hard, _, _ := v.log.InitialState()
 		s.seat = v.seat
@@ -70,9 +70,9 @@ func (c *Core) summary() summary {
 }
 
 // passes reports whether m may leave during a write. now may be newer than m, which can only hold m back.
-func (c *Core) passes(m *wire.Message, now *summary) bool {
+func (c *Core) passes(m *wire.Message, now *fileState) bool {
 	stored := &c.gate.stored
-	hangs := c.now-c.writeAt >= c.outline.Lease
+	hangs := c.now-c.writeAt >= c.summary.Lease
 	if hangs || c.writeErr != nil || now.basis != stored.basis {
 		return false
 	}
@@ -91,7 +91,7 @@ func (c *Core) passes(m *wire.Message, now *summary) bool {
 }
 
 // backs reports whether the file s has all that a coordinator has decided. In its own term, its log only grows.
-func (s *summary) backs(now *summary) bool {
+func (s *fileState) backs(now *fileState) bool {
 	sameTerm := s.seat == now.seat && s.term == now.term
 	sameTokensAndSettings := s.applied.Offset == now.applied.Offset && s.applied.Settings == now.applied.Settings
 	return sameTerm && sameTokensAndSettings && now.commit <= s.last
@@ -111,7 +111,7 @@ func (c *Core) release() []Outgoing {
 	if g.writing == nil {
 		return append(free, fresh...)
 	}
-	now := c.summary()
+	now := c.currentFileState()
 	for _, out := range fresh {
 		switch {
 		case c.passes(out.Message, &now):

@@ -144,7 +144,7 @@ func TestSoleVoterTellsOnlyOfStoredViews(t *testing.T) {
 		sole := w.boot(2).where(isCoordinator)[0]
 		if broken {
 			w.strict, w.leaks = false, ofKind(wire.Answer)
-			w.tamper = func(h *host) { h.withVoter(func(v *voter) { v.acknowledge(new(h.summary())) }) }
+			w.tamper = func(h *host) { h.withVoter(func(v *voter) { v.acknowledge(new(h.currentFileState())) }) }
 		}
 		w.hangDisk(sole)
 		w.start(2)
@@ -229,7 +229,7 @@ func TestWhatPassesAWrite(t *testing.T) {
 			"an epoch":        func(g *group) { g.epoch++ },
 			"an offset":       func(g *group) { g.offset++ },
 			"a floor":         func(g *group) { g.floor++ },
-			"a longer lease":  func(g *group) { g.outline.Lease++ },
+			"a longer lease":  func(g *group) { g.summary.Lease++ },
 			"the disk hangs":  func(g *group) { g.now += testLease },
 			"after a failure": func(g *group) { g.writeErr = io.ErrShortWrite },
 		},

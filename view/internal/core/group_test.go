@@ -26,7 +26,7 @@ type group struct {
 func newGroup(names string) *group {
 	settings := state.Settings{Lease: testLease, Voters: 3}
 	c := must(New(Config{Name: "a", Settings: settings, Drain: second, Rand: rand.New(rand.NewPCG(1, 2))}, 0))
-	s := &state.State{Outline: state.Outline{Rev: 5, Number: 5, Settings: settings}}
+	s := &state.State{Summary: state.Summary{Rev: 5, Number: 5, Settings: settings}}
 	c.peers = nil
 	for i, name := range names {
 		id := uint64(i + 1)
@@ -37,7 +37,7 @@ func newGroup(names string) *group {
 		}
 	}
 	s.Leader = s.Members[0]
-	c.self, c.epoch, c.outline = *s.Leader, 100, s.Outline
+	c.self, c.epoch, c.summary = *s.Leader, 100, s.Summary
 	c.voter = newVoter(&c.node, 1, firstLog(&state.Machine{State: s, NextSeat: 4}))
 	check(c.voter.raft.Campaign())
 	c.voter.drain()

@@ -17,7 +17,7 @@ import (
 // it still votes, and can still leave. It may have entries without which no other voter can be elected. So it is accepted
 // as the coordinator after a lease without one, and refused again once it answers, when it has passed those entries on.
 func (c *Core) HandleLossy(m *wire.Message) {
-	hasCoordinator := c.member.clock()-c.member.answered < c.outline.Lease
+	hasCoordinator := c.member.clock()-c.member.answered < c.summary.Lease
 	switch {
 	case m.Kind == wire.Renew && !m.Has(wire.Leaving):
 	case m.Kind == wire.Raft && claimsLeadership(m) && hasCoordinator:

@@ -286,7 +286,7 @@ func TestNewEpochKeepsOnlyARaisedToken(t *testing.T) {
 	for _, offset := range []uint64{0, 7} {
 		g := newGroup("abc")
 		g.learn(state.Change{Offset: offset, Failed: []uint64{3}})
-		g.adopt(200, &g.s.Outline)
+		g.adopt(200, &g.s.Summary)
 		if (g.floor > 0) != (offset > 0) || g.offset != 0 || len(g.crashes) > 0 {
 			t.Errorf("offset %d: floor %d, offset %d, crashes %v", offset, g.floor, g.offset, g.crashes)
 		}
@@ -382,8 +382,8 @@ func TestMemberNeverReturnsToAnEarlierState(t *testing.T) {
 	g := newGroup("abc")
 	g.learn(state.Change{Seats: g.s.Seats[:1]})
 	newest := g.m.newest()
-	for _, outline := range []state.Outline{g.s.Outline, {Rev: 7, Number: 4}} {
-		g.m.handleAnswer(&wire.Message{State: &state.State{Outline: outline}})
+	for _, outline := range []state.Summary{g.s.Summary, {Rev: 7, Number: 4}} {
+		g.m.handleAnswer(&wire.Message{State: &state.State{Summary: outline}})
 		if g.m.newest() != newest {
 			t.Fatalf("it has taken %+v", outline)
 		}

@@ -36,7 +36,7 @@ type node struct {
 	floor  uint64   // this member wants higher tokens, also in later epochs
 
 	epoch           uint64
-	outline         state.Outline // the newest of this epoch
+	summary         state.Summary // the newest of this epoch
 	offset          uint64        // the newest State.Offset of this epoch
 	foundedManually bool          // this member has founded the epoch at the program's request
 	crashes         crashes
@@ -95,8 +95,8 @@ func (n *node) emit(event Note) {
 }
 
 // remember keeps an outline of this epoch, if it is the newest.
-func (n *node) remember(o *state.Outline) {
-	if old := &n.outline; o.Rev > old.Rev {
+func (n *node) remember(o *state.Summary) {
+	if old := &n.summary; o.Rev > old.Rev {
 		needsWrite := o.Size != old.Size || o.Settings != old.Settings || !slices.Equal(o.Seats, old.Seats)
 		n.dirty = n.dirty || needsWrite
 		*old = *o

@@ -264,7 +264,7 @@ func TestSeatNeedsItsState(t *testing.T) {
 		w.kill(c)
 		w.partition([]*host{a})
 		if broken {
-			w.files[c.name] = (&wire.File{Disk: c.self.Disk, Epoch: b.epoch, Outline: b.outline}).Encode()
+			w.files[c.name] = (&wire.File{Disk: c.self.Disk, Epoch: b.epoch, Summary: b.summary}).Encode()
 		}
 		w.start(2)
 		w.sleep(time.Minute)

@@ -73,14 +73,14 @@ func (c *Core) planRosterRead() {
 		}
 		return
 	}
-	pause := waitingRosterInterval(c.outline.Lease, len(c.peers))
+	pause := waitingRosterInterval(c.summary.Lease, len(c.peers))
 	switch running := c.member.inRunningGroup(); {
 	case running && r.problem == "":
-		pause = idleRosterInterval(c.outline.Lease, len(c.peers))
+		pause = idleRosterInterval(c.summary.Lease, len(c.peers))
 	case running:
-		pause = brokenRosterInterval(c.outline.Lease, len(c.peers))
+		pause = brokenRosterInterval(c.summary.Lease, len(c.peers))
 	case r.lowestIs(c.self.Name) || c.peers[0] == c.self.Name:
-		pause = founderRosterInterval(c.outline.Lease)
+		pause = founderRosterInterval(c.summary.Lease)
 	}
 	r.wanted = r.ended == 0 || c.due(r.ended+pause)
 }
@@ -138,11 +138,11 @@ func (f *founder) evaluateRoster(m *member) int {
 		return 0
 	}
 	f.stuckSince = cmp.Or(f.stuckSince, f.now)
-	patience := f.outline.Lease // voters that have just met again may still elect
+	patience := f.summary.Lease // voters that have just met again may still elect
 	switch {
 	case m.isAnswered(): // a first view is under way, but the roster may be slow
-		patience = firstViewTimeout(f.outline.Lease, r.ended-r.began)
-	case count(f.outline.Seats, f.keptState) <= len(f.outline.Seats)/2 && !f.justStartedAlone():
+		patience = firstViewTimeout(f.summary.Lease, r.ended-r.began)
+	case count(f.summary.Seats, f.keptState) <= len(f.summary.Seats)/2 && !f.justStartedAlone():
 		patience = 0
 	}
 	if f.now-f.stuckSince < patience {
@@ -185,7 +185,7 @@ func (c *Core) whyNoBootstrap() (names []string, why string) {
 	}
 	names, why = c.founder.awaited()
 	if len(names) == 0 && c.voter != nil && c.voter.coordinator != nil {
-		names = c.voter.coordinator.absent(c.now, c.now-c.outline.Lease)
+		names = c.voter.coordinator.absent(c.now, c.now-c.summary.Lease)
 		why = "they have not joined the new epoch, so this member's messages may not reach them"
 	}
 	if len(names) == 0 {

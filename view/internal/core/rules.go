@@ -26,7 +26,7 @@ func (c *Core) SetStandby(standby bool) {
 // keys moves on its own, and it is given no further ones. The older release could not hand such jobs over anyway.
 func (m *member) leavesSlowly() bool { return m.leaving && m.clock() >= m.slowAt() }
 
-func (m *member) slowAt() time.Duration { return m.standbyAt + slowLeaveTime(m.outline.Lease) }
+func (m *member) slowAt() time.Duration { return m.standbyAt + slowLeaveTime(m.summary.Lease) }
 
 // planSlowLeave makes a renewal due as soon as leavesSlowly holds, because the process may be killed soon.
 func (m *member) planSlowLeave() {
@@ -43,7 +43,7 @@ func (m *member) shedsKeys() bool { return m.overdue > 0 && m.newest().Rules >= 
 // moves its keys. It follows the views from outside.
 func (m *member) withdraws() bool {
 	idleInView := m.standby && m.record != nil && len(m.holds) == 0
-	switchIsOverdue := m.newest().Rules < state.StandbyRules && m.clock()-m.standbyAt > m.outline.Lease
+	switchIsOverdue := m.newest().Rules < state.StandbyRules && m.clock()-m.standbyAt > m.summary.Lease
 	return idleInView && switchIsOverdue
 }
 

@@ -16,10 +16,10 @@ const testLease = 12 * time.Second
 // soleMember returns the only member of view 5. The member has a lease, and a job for each key.
 func soleMember(keys ...string) (*Core, *member) {
 	c := &Core{node: node{now: origin, self: state.Member{Name: "a", Boot: 1}, crashes: crashes{}}}
-	c.outline.Lease, c.outline.Number = testLease, 5
+	c.summary.Lease, c.summary.Number = testLease, 5
 	c.member = member{node: &c.node, holds: map[string]*hold{}, drainer: drainer{drain: time.Second, limit: time.Second}}
 	m := &c.member
-	m.views, m.record = []*state.State{{Outline: c.outline}}, &c.self
+	m.views, m.record = []*state.State{{Summary: c.summary}}, &c.self
 	m.leaseEnd, m.settled.View = origin+time.Hour, 5
 	for _, key := range keys {
 		m.holds[key] = &hold{view: 5}

@@ -73,17 +73,17 @@ func (c *Core) Status() viewstatus.Status {
 	s := c.member.newest()
 	status := viewstatus.Status{
 		Name: c.self.Name, Role: c.role(), Epoch: c.epoch, Number: s.Number, Members: len(s.Members), Leader: s.LeaderName(),
-		Lease: c.outline.Lease, LeaseLeft: max(0, m.leaseEnd-m.clock()), Exposed: c.exposed(),
+		Lease: c.summary.Lease, LeaseLeft: max(0, m.leaseEnd-m.clock()), Exposed: c.exposed(),
 		Offset: s.Offset, Standby: m.standby, Draining: m.ending,
 	}
 	late := m.lateKeys()
 	status.Overdue = len(late)
 	status.OverdueKeys = few(late)
 	answered := m.isAnswered()
-	committee := c.reachOf(c.outline.Seats)
+	committee := c.reachOf(c.summary.Seats)
 	if !answered && committee.spare() >= 0 {
 		// Joint consensus also needs a majority of the former voters.
-		if former := c.reachOf(c.outline.Outgoing); former.spare() < 0 {
+		if former := c.reachOf(c.summary.Outgoing); former.spare() < 0 {
 			committee = former
 		}
 	}
@@ -140,7 +140,7 @@ func (c *Core) reachOf(seats []state.Seat) reach {
 // few cuts a list down for Status.
 func few(names []string) []string { return names[:min(len(names), viewstatus.MaxListed)] }
 
-func (c *Core) refusesEpoch() bool { return c.now-c.founder.refused.at < refusalTTL(c.outline.Lease) }
+func (c *Core) refusesEpoch() bool { return c.now-c.founder.refused.at < refusalTTL(c.summary.Lease) }
 
 func (c *Core) role() viewstatus.Role {
 	switch {
@@ -148,7 +148,7 @@ func (c *Core) role() viewstatus.Role {
 		return viewstatus.RoleOutside
 	case c.voter != nil && c.voter.coordinator != nil:
 		return viewstatus.RoleCoordinator
-	case c.outline.Seated(c.self.Disk):
+	case c.summary.Seated(c.self.Disk):
 		return viewstatus.RoleVoter
 	}
 	return viewstatus.RoleMember
@@ -187,7 +187,7 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 		return fmt.Sprintf("%q bootstraps the group once it gets packets from all members in sight, and as many have an Expect as the highest demands", c.peers[0])
 	case !answered && spare < 0:
 		return fmt.Sprintf("the voters %q are out of reach or have lost their state, and the others are no majority (%d of %d members are in sight); "+
-			"if they are gone for good, call Found", missing, len(c.peers), max(len(c.peers), c.outline.Size))
+			"if they are gone for good, call Found", missing, len(c.peers), max(len(c.peers), c.summary.Size))
 	case !answered:
 		return "no coordinator answers: this member is cut off, or the voters have no majority"
 	case m.newest() == noState:
@@ -195,11 +195,11 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 	case len(m.holds) > 0:
 		return "a function of Lead or Own has not returned, although its context has ended"
 	case m.newest().Number == 0:
-		return fmt.Sprintf("the first view waits for %d members; if one is gone for good, call Found", c.outline.Size)
+		return fmt.Sprintf("the first view waits for %d members; if one is gone for good, call Found", c.summary.Size)
 	case m.standby && m.newest().Rules < state.StandbyRules:
 		return "a member on standby stays outside the view until all members run a release that knows Standby"
 	case m.barred:
-		return fmt.Sprintf("processes with this name have failed repeatedly, so this one returns once it has run for %v", crashLoopTime(c.outline.Lease))
+		return fmt.Sprintf("processes with this name have failed repeatedly, so this one returns once it has run for %v", crashLoopTime(c.summary.Lease))
 	case m.record == nil && m.clock()-m.goodSince < m.probation:
 		return fmt.Sprintf("this member was expelled, and returns once its renewals have been answered for %v", m.probation)
 	case m.record == nil && slices.ContainsFunc(m.newest().Members, func(other *state.Member) bool { return other.Name == c.self.Name }):

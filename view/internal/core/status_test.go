@@ -8,7 +8,7 @@ import (
 func TestStatusShowsTheVotersThatBlockAChangeOfSeats(t *testing.T) {
 	shrinking := func(g *group) {
 		g.loseGroup()
-		g.outline.Seats, g.outline.Outgoing = g.outline.Seats[:1], g.outline.Seats
+		g.summary.Seats, g.summary.Outgoing = g.summary.Seats[:1], g.summary.Seats
 	}
 	voters := func(g *group) string {
 		status, text := g.Status(), ""
@@ -24,7 +24,7 @@ func TestStatusShowsTheVotersThatBlockAChangeOfSeats(t *testing.T) {
 		"a=true spare=0": {
 			"all report":               asItIs,
 			"one former voter is lost": func(g *group) { delete(g.founder.reports, "b") },
-			"the change has ended":     func(g *group) { g.founder.reports, g.outline.Outgoing = nil, nil },
+			"the change has ended":     func(g *group) { g.founder.reports, g.summary.Outgoing = nil, nil },
 			"former voters have left the view, and still vote": func(g *group) {
 				g.s.Members, g.m.answered = g.s.Members[:1], g.now
 			},

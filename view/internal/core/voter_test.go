@@ -95,7 +95,7 @@ func TestFormerVoterCampaignsOnlyWithoutALease(t *testing.T) {
 	for leased, want := range map[bool]raft.StateType{true: raft.StateFollower, false: raft.StatePreCandidate} {
 		g := newGroup("abc")
 		g.followB()
-		g.outline.Seats = g.outline.Seats[1:]
+		g.summary.Seats = g.summary.Seats[1:]
 		for range 2 {
 			g.now += testLease
 			g.voter.run(leased)
@@ -115,7 +115,7 @@ func TestElectedVoterCoordinatesOnlyOnceAnEntryOfItsTermIsApplied(t *testing.T) 
 		t.Fatalf("the leader is %q, and the coordinator %+v", g.voter.leader(), g.voter.coordinator)
 	}
 	stored := unmarshal(encodeRaft(pb.MsgAppResp, 2, 1, 4), new(pb.Message))
-	stored.Index = new(g.summary().last)
+	stored.Index = new(g.currentFileState().last)
 	g.receiveRaft(must(proto.Marshal(stored)))
 	if g.voter.coordinator == nil {
 		t.Error("no coordinator, although a majority has the entry")
@@ -124,19 +124,19 @@ func TestElectedVoterCoordinatesOnlyOnceAnEntryOfItsTermIsApplied(t *testing.T) 
 
 func TestOnlyItsOwnWriteCommitsASoleVotersEntry(t *testing.T) {
 	for name, c := range map[string]struct {
-		change    func(*summary)
+		change    func(*fileState)
 		unapplied uint64
 	}{
-		"its own":           {func(*summary) {}, 0},
-		"of another disk":   {func(s *summary) { s.disk++ }, 1},
-		"of a former epoch": {func(s *summary) { s.epoch-- }, 1},
-		"before any term":   {func(s *summary) { s.term = 0 }, 1},
+		"its own":           {func(*fileState) {}, 0},
+		"of another disk":   {func(s *fileState) { s.disk++ }, 1},
+		"of a former epoch": {func(s *fileState) { s.epoch-- }, 1},
+		"before any term":   {func(s *fileState) { s.term = 0 }, 1},
 	} {
 		g := newGroup("a")
 		g.self.Durable = true
 		check(g.voter.raft.Propose(nil))
 		g.voter.drain()
-		written := g.summary()
+		written := g.currentFileState()
 		c.change(&written)
 		g.voter.acknowledge(&written)
 		if got := g.voter.log.unapplied(); got != c.unapplied {

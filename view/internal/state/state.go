@@ -49,8 +49,8 @@ type Seat struct {
 	Disk       uint64
 }
 
-// Outline is a State without its members: enough to find the committee, and to judge whether it is lost.
-type Outline struct {
+// Summary is a State without its members: enough to find the committee, and to judge whether it is lost.
+type Summary struct {
 	Rev    uint64 // counts all changes
 	Number uint64 // counts the views; 0 before the first
 	// Size is how many processes may be running: the most members that the group has had, less those that
@@ -62,14 +62,14 @@ type Outline struct {
 }
 
 // Seated reports whether this stored state has a seat.
-func (o *Outline) Seated(disk uint64) bool {
+func (o *Summary) Seated(disk uint64) bool {
 	has := func(s Seat) bool { return s.Disk == disk }
 	return slices.ContainsFunc(o.Seats, has) || slices.ContainsFunc(o.Outgoing, has)
 }
 
 // State is what every member learns. It never changes.
 type State struct {
-	Outline
+	Summary
 	Leader  *Member   // one of Members; nil if there is none
 	Members []*Member // oldest first
 	Rules   Rules

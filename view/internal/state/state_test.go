@@ -21,7 +21,7 @@ func TestLeaderAndWaitAfterAChange(t *testing.T) {
 		{Change{Toggled: []uint64{1, 3}, Rules: StandbyRules}, "b", time.Minute, 0},
 	} {
 		members := []*Member{{Name: "a", Boot: 1, Wants: short}, {Name: "b", Boot: 2, Wants: long}, {Name: "c", Boot: 3, Wants: short}}
-		m := Machine{State: &State{Outline: Outline{Settings: long}, Members: members, Leader: members[0]}}
+		m := Machine{State: &State{Summary: Summary{Settings: long}, Members: members, Leader: members[0]}}
 		m.Apply(&Entry{Change: &tt.change})
 		if s := m.State; s.LeaderName() != tt.leader || s.Lease != tt.lease || m.Wait != tt.wait {
 			t.Errorf("%+v: leader %q, lease %v, wait %v", tt, s.LeaderName(), s.Lease, m.Wait)

@@ -20,7 +20,7 @@ type File struct {
 	Rules       state.Rules // of the voter's log; stored as the version
 	Name        string
 	Disk, Epoch uint64
-	Outline     state.Outline // Epoch + Outline.Number + Offset is the highest token at the time of writing
+	Summary     state.Summary // Epoch + Outline.Number + Offset is the highest token at the time of writing
 
 	Seat                uint64 // 0: the member has not been a voter in this epoch
 	HardState, Snapshot []byte // these and the entries after the snapshot are Raft's protocol buffers
@@ -58,9 +58,9 @@ func (c *codec) file(f *File) {
 	c.name(&f.Name)
 	c.id(&f.Disk)
 	c.counter(&f.Epoch)
-	c.outline(&f.Outline)
+	c.summary(&f.Summary)
 	c.counter(&f.Seat)
-	c.require((f.Epoch > 0) == (f.Outline.Rev > 0) && (f.Epoch > 0 || f.Seat == 0))
+	c.require((f.Epoch > 0) == (f.Summary.Rev > 0) && (f.Epoch > 0 || f.Seat == 0))
 	text(c, &f.HardState, MaxSize)
 	text(c, &f.Snapshot, MaxSize)
 	list(c, &f.Entries, MaxEntries, func(c *codec, e *[]byte) { text(c, e, MaxSize) })

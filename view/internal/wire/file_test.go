@@ -8,11 +8,11 @@ import (
 )
 
 func TestForeignOrContradictoryFileIsDamaged(t *testing.T) {
-	noVoters := state.Outline{Settings: settings}
+	noVoters := state.Summary{Settings: settings}
 	for name, b := range map[string][]byte{
 		"of another program":      []byte("something else entirely"),
-		"an epoch without voters": (&File{Epoch: 1, Outline: noVoters}).Encode(),
-		"a seat without an epoch": (&File{Seat: 1, Outline: noVoters}).Encode(),
+		"an epoch without voters": (&File{Epoch: 1, Summary: noVoters}).Encode(),
+		"a seat without an epoch": (&File{Seat: 1, Summary: noVoters}).Encode(),
 	} {
 		if _, err := DecodeFile(b); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%s: %v", name, err)

@@ -81,7 +81,7 @@ func (c *codec) seats(seats *[]state.Seat) {
 	})
 }
 
-func (c *codec) outline(o *state.Outline) {
+func (c *codec) summary(o *state.Summary) {
 	c.counter(&o.Rev)
 	number(c, &o.Number, 1<<40) // a later epoch must be above Epoch + Number
 	number(c, &o.Size, state.MaxMembers)
@@ -92,7 +92,7 @@ func (c *codec) outline(o *state.Outline) {
 }
 
 func (c *codec) state(s *state.State) {
-	c.outline(&s.Outline)
+	c.summary(&s.Summary)
 	list(c, &s.Members, state.MaxMembers, pointer((*codec).member))
 	leader := slices.Index(s.Members, s.Leader) + 1
 	number(c, &leader, len(s.Members))
