@@ -13,7 +13,7 @@ import (
 // That costs one packet for each delivery. The tree may drop what it likes, because the batches have it too.
 type tree struct {
 	waiting []*record
-	pace    rate.Limiter
+	limiter rate.Limiter
 }
 
 const (
@@ -76,13 +76,13 @@ func (t *tree) take(self sender) (records []*record) {
 }
 
 func (c *core) sendAlongTree(now time.Time) {
-	for len(c.tree.waiting) > 0 && c.tree.pace.Allows(now, treeBurst*treePause) {
+	for len(c.tree.waiting) > 0 && c.tree.limiter.Allows(now, treeBurst*treePause) {
 		records := c.tree.take(c.own.sender)
 		nodes := c.roster.listed.childrenOf(c.own.name, records[0].name)
 		if len(nodes) == 0 {
 			continue
 		}
-		c.tree.pace.Spend(treePause)
+		c.tree.limiter.Spend(treePause)
 		packet, n := pack(now, records, c.room)
 		if n < len(records) && records[0].sender == c.own.sender {
 			c.outbox.expedite()

@@ -24,22 +24,22 @@ const (
 	handshakePause = 50 * time.Millisecond
 	handshakeBurst = 256
 
-	// maxPaced bounds the hosts whose pace is remembered.
-	maxPaced = 4096
+	// maxLimitedHosts bounds the hosts whose pace is remembered.
+	maxLimitedHosts = 4096
 )
 
 // inboundConns bounds the connections that others have dialed.
 type inboundConns struct {
 	mu                sync.Mutex
 	waiting, admitted connSet
-	paces             map[netip.Addr]rate.Limiter
+	limiters          map[netip.Addr]rate.Limiter
 }
 
 func newInboundConns() inboundConns {
 	return inboundConns{
 		waiting:  connSet{size: maxWaiting, byHost: map[netip.Addr]int{}},
 		admitted: connSet{size: maxAdmitted, byHost: map[netip.Addr]int{}},
-		paces:    map[netip.Addr]rate.Limiter{},
+		limiters: map[netip.Addr]rate.Limiter{},
 	}
 }
 
@@ -47,12 +47,12 @@ func newInboundConns() inboundConns {
 func (all *inboundConns) allows(host netip.Addr) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if len(all.paces) >= maxPaced {
-		clear(all.paces)
+	if len(all.limiters) >= maxLimitedHosts {
+		clear(all.limiters)
 	}
-	pace := all.paces[host]
-	ok := pace.Take(time.Now(), handshakePause, handshakeBurst*handshakePause)
-	all.paces[host] = pace
+	limiter := all.limiters[host]
+	ok := limiter.Take(time.Now(), handshakePause, handshakeBurst*handshakePause)
+	all.limiters[host] = limiter
 	return ok
 }
 
@@ -60,7 +60,7 @@ func (all *inboundConns) allows(host netip.Addr) bool {
 func (all *inboundConns) resetLimiter(host netip.Addr) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	delete(all.paces, host)
+	delete(all.limiters, host)
 }
 
 // move takes g out of its room, and puts it into another unless that is nil.

@@ -70,8 +70,8 @@ func (c *Core) planSooner(now time.Time) {
 }
 
 // expediteSync asks for rounds at that pace, and plans the first one.
-func (c *Core) expediteSync(now time.Time, pace reconcile.Pace) {
-	c.reconcile.Expedite(now, pace)
+func (c *Core) expediteSync(now time.Time, speed reconcile.Speed) {
+	c.reconcile.Expedite(now, speed)
 	c.planSooner(now)
 }
 

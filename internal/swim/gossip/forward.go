@@ -21,7 +21,7 @@ import (
 type forwardQueue struct {
 	to       *table.Member
 	window   int
-	pace     rate.Limiter
+	limiter  rate.Limiter
 	sent     int // packets so far
 	acked    int // of these
 	pinged   int // sent, at the last ping
@@ -86,7 +86,7 @@ func (p *Pacer) ForwardPacket(now time.Time, i int, target *table.Member, rng *r
 	full := *bytes >= p.params.PacketRoom
 	waitedEnough := *bytes > 0 && pause >= interval/2
 	due := full || waitedEnough
-	if !due || queue.sent-queue.acked >= queue.window || !queue.pace.Take(now, interval/time.Duration(queue.window), interval/ForwardTicks) {
+	if !due || queue.sent-queue.acked >= queue.window || !queue.limiter.Take(now, interval/time.Duration(queue.window), interval/ForwardTicks) {
 		return 0, false
 	}
 	*bytes -= p.params.PacketRoom

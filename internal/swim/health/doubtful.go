@@ -48,7 +48,7 @@ func (d *outcomes) thresholdReached(now time.Time) bool {
 
 // ProbeFailed counts a probe without any answer, and ProbeAnswered one with an answer.
 func (h *Health) ProbeFailed()   { h.outcomes.failed++ }
-func (h *Health) ProbeAnswered() { h.outcomes.failed, h.pace.pauses = 0, 0 }
+func (h *Health) ProbeAnswered() { h.outcomes.failed, h.overload.pauses = 0, 0 }
 
 // Failures returns how many probes have failed since the last one that was answered.
 func (h *Health) Failures() int { return h.outcomes.failed }

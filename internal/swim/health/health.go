@@ -14,22 +14,22 @@
 //	(health.go)    or being accused.            Floods of broadcasts travel slower.
 //
 //	Grace          A timer runs over 50 ms      Probes and crash checks wait longer.   The wait ends after 2 s. Without the
-//	(pace.go)      late.                        The node asks nobody for a verdict.    verdict, the suspicion runs out.
+//	(overload.go)      late.                        The node asks nobody for a verdict.    verdict, the suspicion runs out.
 //
 //	IsPause        A timer runs over 500 ms     Probes begin anew.                     Eight pauses without an answer.
-//	(pace.go)      late.                        Crash checks begin anew, then need     The end of the suspicion; without
+//	(overload.go)      late.                        Crash checks begin anew, then need     The end of the suspicion; without
 //	                                            a refused connection.                  one, the second pause.
 //	                                            Suspicions end later.                  Two shortest timeouts in all.
 //	                                            Leave messages take effect later.      Two pauses.
 //
 //	Overloaded     Acks or pauses take over     No extra probes or push/pulls.         Recovery.
-//	(pace.go)      333 ms.                      Nobody is hidden for packet loss.
+//	(overload.go)      333 ms.                      Nobody is hidden for packet loss.
 //
 //	BackOff > 0    Acks or pauses take over     Probes are further apart. Probes       Recovery. Long final probes then
-//	(pace.go)      667 ms.                      and final probes wait up to 16 s.      begin anew.
+//	(overload.go)      667 ms.                      and final probes wait up to 16 s.      begin anew.
 //
 //	Starved        A pause. Or Overloaded,      A suspect stays listed, unless its     Recovery, or the longest timeout and
-//	(pace.go)      with acks of 2 s, a score    port refuses connections.              one final probe.
+//	(overload.go)      with acks of 2 s, a score    port refuses connections.              one final probe.
 //	               above 3, or fewer than       Gossip waits for further updates.      Recovery, or 9 s.
 //	               ten probes so far.           Crash-detection connections wait.      Recovery, or 6 s.
 //	                                            If Overloaded, two of three probes     Recovery.
@@ -64,7 +64,7 @@ type Health struct {
 	score int // 0 is healthy; below Params.AwarenessMax
 	reception
 	outcomes outcomes
-	pace     pace
+	overload overload
 }
 
 // New returns the health of a node that has observed nothing yet.
@@ -82,7 +82,7 @@ func (h *Health) Adjust(delta int) (changed bool) {
 		h.score = min(max(h.score+delta, 0), max(h.p.AwarenessMax-1, 0))
 	}
 	if delta < 0 && h.score == 0 {
-		h.pace.paused = false
+		h.overload.paused = false
 	}
 	return h.score != before
 }

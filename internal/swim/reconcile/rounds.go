@@ -34,25 +34,25 @@ type rounds struct {
 	wholes   uint8         // hellos in a row that were answered with a table, wholesEnough at most
 	skipped  uint8         // regular rounds in a row that have sent no hello because wholes is at wholesEnough
 
-	expedited [paces]uint8 // the rounds of each pace that are still to come
+	expedited [speeds]uint8 // the rounds of each pace that are still to come
 
 	joined bool  // the exchange that follows a join has been planned
 	open   int32 // push/pulls of the round in progress
 	extra  bool  // the round that is due or in progress is an extra one
 }
 
-// Pace says how soon, and of which kind, the rounds are that Hurry asks for.
-type Pace uint8
+// Speed says how soon, and of which kind, the rounds are that Hurry asks for.
+type Speed uint8
 
 const (
-	Steady Pace = iota // extra rounds, because gossip has cut updates short and some members may miss it
-	Fast               // extra rounds haste times as often, because programs wait until all members know each other
-	stormy             // regular rounds at once, with whole tables, which bring keys too: see Storm
-	paces
+	Steady Speed = iota // extra rounds, because gossip has cut updates short and some members may miss it
+	Fast                // extra rounds haste times as often, because programs wait until all members know each other
+	stormy              // regular rounds at once, with whole tables, which bring keys too: see Storm
+	speeds
 )
 
 // rounds returns how many rounds Hurry asks for.
-func (p Pace) rounds() uint8 {
+func (p Speed) rounds() uint8 {
 	if p == stormy {
 		return stormPulls
 	}
@@ -173,16 +173,16 @@ func (r *Reconciler) Regular(due time.Time) {
 
 // Expedite asks for rounds before the next regular one, and Sooner plans them. Each pace keeps its own count, because a
 // lasting request for a slow pace must neither end a quicker one nor prolong it.
-func (r *Reconciler) Expedite(now time.Time, pace Pace) {
-	becomesFast := pace == Fast && !r.wants(Fast)
+func (r *Reconciler) Expedite(now time.Time, speed Speed) {
+	becomesFast := speed == Fast && !r.wants(Fast)
 	if at := now.Sub(r.table.Epoch()); becomesFast && r.rested > at {
 		r.rested = at + (r.rested-at)/speedup
 	}
-	r.expedited[pace] = pace.rounds()
+	r.expedited[speed] = speed.rounds()
 }
 
-func (r *Reconciler) wants(pace Pace) bool { return r.expedited[pace] > 0 }
-func (r *Reconciler) count(pace Pace)      { r.expedited[pace] = max(r.expedited[pace], 1) - 1 }
+func (r *Reconciler) wants(speed Speed) bool { return r.expedited[speed] > 0 }
+func (r *Reconciler) count(speed Speed)      { r.expedited[speed] = max(r.expedited[speed], 1) - 1 }
 
 // Sooner returns the time of a round before the one at next, if one is wanted and there is time for it.
 func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {

@@ -107,7 +107,7 @@ func (h *Heartbeat[T]) Forget(n int) { h.pings = slices.Delete(h.pings, 0, n) }
 // are heard. Judge must follow.
 func (h *Heartbeat[T]) PingIsDue(now time.Time, members int) (due bool) {
 	h.excused = now.Sub(h.answered) - h.silence(now)
-	h.pace(now, members)
+	h.setInterval(now, members)
 	due = now.Sub(h.pinged) >= h.interval
 	if due {
 		h.pinged = now
@@ -193,9 +193,9 @@ func (h *Heartbeat[T]) silence(now time.Time) time.Duration {
 	return max(0, min(now.Sub(h.answered), h.Timer.At().Sub(h.answered))-h.excused)
 }
 
-// pace sets the interval. If the interval becomes shorter, the silence shrinks in proportion,
+// setInterval sets the interval. If the interval becomes shorter, the silence shrinks in proportion,
 // because the member has missed only the pings that were sent.
-func (h *Heartbeat[T]) pace(now time.Time, members int) {
+func (h *Heartbeat[T]) setInterval(now time.Time, members int) {
 	old := h.interval
 	h.floor = time.Duration(members) * intervalPerMember
 	h.interval = h.watches[0].interval()

@@ -18,8 +18,8 @@ const (
 	maxDiscordText = 2000
 )
 
-// slackPace is Slack's rate limit. Slack may accept a faster message, and never show it.
-const slackPace = time.Second
+// slackInterval is Slack's rate limit. Slack may accept a faster message, and never show it.
+const slackInterval = time.Second
 
 // discordUserAgent has the form without which Discord may block a request.
 func discordUserAgent() string {

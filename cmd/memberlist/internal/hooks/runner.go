@@ -184,7 +184,7 @@ func (r *Runner) callLoop(w *worker, q *queue) {
 		} else {
 			r.deliver(w.Handler, number, e, q)
 			if w.webhook != nil {
-				wait.Sleep(r.open, w.webhook.pace)
+				wait.Sleep(r.open, w.webhook.interval)
 			}
 		}
 	}

@@ -31,7 +31,7 @@ type webhook struct {
 	source string                       // the text of a template
 
 	userAgent string        // empty for the usual one
-	pace      time.Duration // the pause behind each message
+	interval  time.Duration // the pause behind each message
 }
 
 var formatPrefix = regexp.MustCompile(`^(json|alertmanager|slack|discord|template):`)
@@ -61,7 +61,7 @@ func parseWebhook(target string) (hook *webhook, err error) {
 	case "alertmanager":
 		hook.url.Path = strings.TrimSuffix(strings.TrimSuffix(hook.url.Path, "/"), alertsPath) + alertsPath
 	case "slack":
-		hook.body, hook.pace = slackBody, slackPace
+		hook.body, hook.interval = slackBody, slackInterval
 	case "discord":
 		hook.body = discordBody
 		hook.userAgent = discordUserAgent()

@@ -23,8 +23,8 @@ import (
 // So an overloaded node sends less than an idle one. The smoothed round trips are of no use here: that of one
 // member is minutes old in a large cluster, and that of all members follows too slowly.
 
-// pace is what the last probes have shown about the speed of acks.
-type pace struct {
+// overload is what the last probes have shown about the speed of acks.
+type overload struct {
 	lag        time.Duration // the recent round trips: see ObserveLag
 	maxBackOff time.Duration // the highest BackOff so far; for the checks of simulations
 
@@ -65,15 +65,15 @@ const (
 // a quarter at most, because a starved process serves some packets at once. While a member is suspect, it falls by a
 // sixteenth, because then the overload may go on for others. It rises in bounded steps, so that one long pause delays few probes.
 func (h *Health) ObserveLag(d time.Duration) {
-	lag := h.pace.lag
+	lag := h.overload.lag
 	fall := lag / lagFallDivisor
 	if h.table.Count(swim.Suspect) > 0 {
 		fall /= suspectSlowing
 	}
-	h.pace.lag = min(max(d, lag-fall), 2*lag+h.p.ProbeInterval, maxLag*h.p.ProbeInterval)
-	h.pace.samples = min(h.pace.samples+1, firstSamples)
-	h.pace.maxBackOff = max(h.pace.maxBackOff, h.BackOff())
-	h.pace.backedOff = h.pace.backedOff || h.BackOff() > 0
+	h.overload.lag = min(max(d, lag-fall), 2*lag+h.p.ProbeInterval, maxLag*h.p.ProbeInterval)
+	h.overload.samples = min(h.overload.samples+1, firstSamples)
+	h.overload.maxBackOff = max(h.overload.maxBackOff, h.BackOff())
+	h.overload.backedOff = h.overload.backedOff || h.BackOff() > 0
 }
 
 // ObserveAck notes the round trip of a direct ack. expected says that its sender usually takes as long. Such an ack does not
@@ -82,7 +82,7 @@ func (h *Health) ObserveLag(d time.Duration) {
 // An overload ends with recoveryAcks timely acks in a row, without a pause between them.
 // The gradual fall of ObserveLag alone would take minutes, because a node with a long lag probes rarely.
 func (h *Health) ObserveAck(rtt time.Duration, expected bool) {
-	p := &h.pace
+	p := &h.overload
 	if expected {
 		rtt = min(rtt, p.lag)
 	}
@@ -103,22 +103,22 @@ func (h *Health) ObserveAck(rtt time.Duration, expected bool) {
 
 // TakeRecovery reports, once, that BackOff has fallen to 0.
 func (h *Health) TakeRecovery() bool {
-	recovered := h.pace.backedOff && h.BackOff() == 0
+	recovered := h.overload.backedOff && h.BackOff() == 0
 	if recovered {
-		h.pace.backedOff = false
+		h.overload.backedOff = false
 	}
 	return recovered
 }
 
 // ProbeRestartsExhausted reports whether probes have begun anew after so many pauses, without any answer, that they must now run
 // to their end. Otherwise a process that keeps pausing would never accuse a silent member.
-func (h *Health) ProbeRestartsExhausted() bool { return h.pace.pauses > maxRestarts }
+func (h *Health) ProbeRestartsExhausted() bool { return h.overload.pauses > maxRestarts }
 
 // ObserveNoAck lowers the lag after a probe without an ack, but only once in each BackOff. Such a probe
 // does not show that an overload has ended, so probing more often must not end the protection sooner.
 func (h *Health) ObserveNoAck(now time.Time) {
-	if now.Sub(h.pace.lowered) >= h.BackOff() {
-		h.pace.lowered = now
+	if now.Sub(h.overload.lowered) >= h.BackOff() {
+		h.overload.lowered = now
 		h.ObserveLag(0)
 	}
 }
@@ -131,11 +131,11 @@ func (h *Health) Patience() time.Duration {
 	if !h.p.Has(swim.MechAdaptiveTimeout) {
 		return 0
 	}
-	return h.pace.patience()
+	return h.overload.patience()
 }
 
 // patience returns the recent round trips with a margin of one half.
-func (p *pace) patience() time.Duration { return p.lag * 3 / 2 }
+func (p *overload) patience() time.Duration { return p.lag * 3 / 2 }
 
 // Overloaded reports whether acks come late at present. Then a node begins no push/pull that only saves time.
 func (h *Health) Overloaded() bool { return h.Patience() > h.p.ProbeTimeout }
@@ -144,7 +144,7 @@ func (h *Health) Overloaded() bool { return h.Patience() > h.p.ProbeTimeout }
 // Only answered probes end that state. So a lone node is never starved, and a pause does not count with one other
 // member, which may be gone.
 func (h *Health) Starved() bool {
-	recoversFromPause := h.table.Live() > 2 && h.score > 0 && h.pace.paused
+	recoversFromPause := h.table.Live() > 2 && h.score > 0 && h.overload.paused
 	return recoversFromPause || h.fallsBehind()
 }
 
@@ -154,9 +154,9 @@ func (h *Health) fallsBehind() bool {
 	if h.table.Live() <= 1 || !h.Overloaded() {
 		return false
 	}
-	veryLate := h.pace.lag > 2*h.p.ProbeInterval
+	veryLate := h.overload.lag > 2*h.p.ProbeInterval
 	poorHealth := h.score > h.p.IndirectChecks
-	firstProbes := h.pace.samples < firstSamples
+	firstProbes := h.overload.samples < firstSamples
 	return veryLate || poorHealth || firstProbes
 }
 
@@ -174,26 +174,26 @@ func (h *Health) BackOff() time.Duration { return 2 * max(0, h.Patience()-h.p.Pr
 // still come. Only probes can show that an overload has ended. The node probes in every second cycle of SkipsRound, and in every cycle after a timely ack.
 func (h *Health) LongestProbeGap() time.Duration {
 	rounds := time.Duration(2 * skipCycle)
-	if h.pace.acks > 0 && h.pace.recent[0] <= h.timelyLag() {
+	if h.overload.acks > 0 && h.overload.recent[0] <= h.timelyLag() {
 		rounds = skipCycle
 	}
 	return rounds*h.p.ProbeInterval - h.p.ProbeInterval/2 // rounds are never exactly an interval apart
 }
 
 // MaxBackOff returns the highest BackOff so far.
-func (h *Health) MaxBackOff() time.Duration { return h.pace.maxBackOff }
+func (h *Health) MaxBackOff() time.Duration { return h.overload.maxBackOff }
 
 // RememberUnacked remembers the first ping of a probe that ends without any answer.
 func (h *Health) RememberUnacked(seq uint32, sent time.Time) {
-	last := &h.pace.unanswered
+	last := &h.overload.unanswered
 	last[copy(last[:], last[1:])] = sentPing{seq, sent}
 }
 
 // ObserveUnmatchedAck handles an ack that nothing waits for.
 func (h *Health) ObserveUnmatchedAck(received time.Time, seq uint32) {
-	for i, ping := range h.pace.unanswered {
+	for i, ping := range h.overload.unanswered {
 		if ping.seq == seq && seq != 0 {
-			h.pace.unanswered[i] = sentPing{}
+			h.overload.unanswered[i] = sentPing{}
 			h.ObserveAck(received.Sub(ping.sent), false)
 		}
 	}
@@ -228,7 +228,7 @@ func (h *Health) Grace(late time.Duration) time.Duration {
 func (h *Health) Paused(d time.Duration) {
 	h.lastAnswer = h.lastAnswer.Add(d) // the pause is no silence of the others
 	h.ObserveLag(d)
-	h.pace.paused, h.pace.samples = true, firstSamples // the pause explains the lag
-	h.pace.acks = 0
-	h.pace.pauses = min(h.pace.pauses+1, maxRestarts+1)
+	h.overload.paused, h.overload.samples = true, firstSamples // the pause explains the lag
+	h.overload.acks = 0
+	h.overload.pauses = min(h.overload.pauses+1, maxRestarts+1)
 }
