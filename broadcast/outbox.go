@@ -33,15 +33,15 @@ const (
 
 // outbox has the records that wait for a batch.
 type outbox struct {
-	records []*record
-	costs   []cost    // of each record
-	waiting cost      // of all
-	pushed  uint64    // records so far
-	urgent  uint64    // that many of the first records do not wait for others
-	last    time.Time // of the last packet
-	slot    time.Time // when the last packet would have left if the process were never late
-	paid    time.Time // moves on by batchPause with each packet
-	pace    pace
+	records   []*record
+	costs     []cost    // of each record
+	waiting   cost      // of all
+	pushed    uint64    // records so far
+	urgent    uint64    // that many of the first records do not wait for others
+	last      time.Time // of the last packet
+	slot      time.Time // when the last packet would have left if the process were never late
+	busyUntil time.Time // moves on by batchPause with each packet
+	pace      pace
 }
 
 // cost counts bytes.
@@ -71,7 +71,7 @@ func (o *outbox) expedite() { o.urgent = o.pushed }
 func (o *outbox) due(room int) (time.Time, bool) {
 	due := o.slot.Add(o.pace.pause())
 	mayWait := o.waiting.all < room && o.taken() >= o.urgent
-	if affordable := o.paid.Add(-(burst - 1) * batchPause); mayWait && affordable.After(due) {
+	if affordable := o.busyUntil.Add(-(burst - 1) * batchPause); mayWait && affordable.After(due) {
 		due = affordable
 	}
 	return due, len(o.records) > 0
@@ -95,6 +95,6 @@ func (o *outbox) take(now time.Time, room int) []byte {
 		o.slot = now
 	}
 	o.last = now
-	o.paid = now.Add(min(max(0, o.paid.Sub(now))+batchPause, burst*batchPause))
+	o.busyUntil = now.Add(min(max(0, o.busyUntil.Sub(now))+batchPause, burst*batchPause))
 	return packet
 }

@@ -20,11 +20,11 @@ import (
 
 // load is the state of gossip under load.
 type load struct {
-	last        time.Time // when the last round was sent
-	packetsPaid time.Time // moves on by GossipInterval/loadRounds with each round
-	turn        int       // see LoadStep
-	fresh       bool      // an update was queued after the last packet
-	full        bool      // the last packet had no room for all updates
+	last             time.Time // when the last round was sent
+	packetsBusyUntil time.Time // moves on by GossipInterval/loadRounds with each round
+	turn             int       // see LoadStep
+	fresh            bool      // an update was queued after the last packet
+	full             bool      // the last packet had no room for all updates
 
 	counted  time.Time // when repaired was set
 	repaired bool      // nearly all members have announced FlagShort
@@ -73,7 +73,7 @@ func (p *Pacer) Changed(now time.Time) (begins bool) {
 		return false
 	}
 	fewChanges := p.changes-at < loadBegins*interval
-	budgetIsLeft := p.updates.paid.Sub(now) < loadBegins*interval
+	budgetIsLeft := p.updates.busyUntil.Sub(now) < loadBegins*interval
 	if fewChanges || budgetIsLeft {
 		return false
 	}
@@ -88,7 +88,7 @@ func (p *Pacer) LoadEnds(now time.Time) bool {
 	if p.load == nil {
 		return false
 	}
-	used := swim.MaxTime(p.updates.paid, p.updates.urgentPaid).Sub(now)
+	used := swim.MaxTime(p.updates.busyUntil, p.updates.urgentBusyUntil).Sub(now)
 	if p.mayBeLoaded() && (p.changes > now.Sub(p.table.Epoch()) || used >= loadBegins*p.params.GossipInterval) {
 		return false
 	}
@@ -149,7 +149,7 @@ func (p *Pacer) LoadStep() (sent int, ok bool) {
 func (p *Pacer) SentUnderLoad(now time.Time, bytes int) {
 	l, interval := p.load, p.params.GossipInterval
 	l.last = now
-	l.packetsPaid = swim.MaxTime(l.packetsPaid, now).Add(interval / loadRounds)
+	l.packetsBusyUntil = swim.MaxTime(l.packetsBusyUntil, now).Add(interval / loadRounds)
 	p.updates.pay(now, min(interval, p.CostOf(bytes)), (loadBurst-1+Overdraft)*interval)
 	p.updates.countRound(p.TransmitLimit() / p.params.GossipNodes)
 }

@@ -89,7 +89,7 @@ func (p *Pacer) NextUnderLoad(now time.Time, own, unsentSuspicion bool) time.Tim
 	}
 	due := swim.MaxTime(l.last.Add(pause), now.Add(interval/batchShare))
 	due = swim.MaxTime(due, p.updates.budget().Add(-(loadBurst-1)*interval))
-	return swim.MaxTime(due, l.packetsPaid.Add(-Burst*interval/loadRounds))
+	return swim.MaxTime(due, l.packetsBusyUntil.Add(-Burst*interval/loadRounds))
 }
 
 // NextForUser returns when the Delegate is asked for broadcasts next, if it may have any.

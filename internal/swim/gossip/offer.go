@@ -100,5 +100,5 @@ func (p *Pacer) MayAnswerRequest(now time.Time) bool {
 
 // AnsweredRequest takes the bytes of an answer from the budget.
 func (p *Pacer) AnsweredRequest(now time.Time, bytes int) {
-	p.updates.paid = swim.MaxTime(p.updates.paid, now).Add(p.CostOf(bytes))
+	p.updates.busyUntil = swim.MaxTime(p.updates.busyUntil, now).Add(p.CostOf(bytes))
 }

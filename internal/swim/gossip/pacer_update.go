@@ -28,15 +28,15 @@ import (
 //
 // While members keep changing, other rules apply: see load.go. For the broadcasts of the Delegate see userPacer.
 type updatePacer struct {
-	last         time.Time // when the last round was sent
-	paid         time.Time // moves on by one interval with each round that has updates about members
-	urgentPaid   time.Time // the same for urgent rounds alone
-	urgentRounds int       // rounds still to come that are urgent
-	due          time.Time // when the updates about members need their next round, or zero
-	gatherUntil  time.Time // see Gather
-	full         bool      // the last packet had no room for all updates
-	fresh        int       // rounds still to come for fresh updates about members
-	crashRounds  int       // rounds still to come for updates about a crash, which never wait
+	last            time.Time // when the last round was sent
+	busyUntil       time.Time // moves on by one interval with each round that has updates about members
+	urgentBusyUntil time.Time // the same for urgent rounds alone
+	urgentRounds    int       // rounds still to come that are urgent
+	due             time.Time // when the updates about members need their next round, or zero
+	gatherUntil     time.Time // see Gather
+	full            bool      // the last packet had no room for all updates
+	fresh           int       // rounds still to come for fresh updates about members
+	crashRounds     int       // rounds still to come for updates about a crash, which never wait
 }
 
 const (
@@ -82,9 +82,9 @@ func (p *updatePacer) next(now, last time.Time, interval time.Duration) time.Tim
 // budget returns until when the budget for the waiting updates is used up.
 func (p *updatePacer) budget() time.Time {
 	if p.urgentRounds > 0 {
-		return p.urgentPaid
+		return p.urgentBusyUntil
 	}
-	return p.paid
+	return p.busyUntil
 }
 
 // freshPause returns the time between two rounds with fresh updates. It grows with the third
@@ -132,23 +132,23 @@ func (p *updatePacer) sent(now time.Time, interval time.Duration, hasUpdates boo
 // pay takes cost from the budget. An urgent round is paid from both budgets, but it leaves p.paid at
 // most maxDebt ahead of now.
 func (p *updatePacer) pay(now time.Time, cost, maxDebt time.Duration) {
-	p.paid = swim.MaxTime(p.paid, now).Add(cost)
+	p.busyUntil = swim.MaxTime(p.busyUntil, now).Add(cost)
 	p.gatherUntil = time.Time{}
 	if p.urgentRounds > 0 {
-		p.urgentPaid = swim.MaxTime(p.urgentPaid, now).Add(cost)
-		if p.paid.Sub(now) > maxDebt {
-			p.paid = now.Add(maxDebt)
+		p.urgentBusyUntil = swim.MaxTime(p.urgentBusyUntil, now).Add(cost)
+		if p.busyUntil.Sub(now) > maxDebt {
+			p.busyUntil = now.Add(maxDebt)
 		}
 	}
 }
 
 // forgive drops the part of both debts that lies after until.
 func (p *updatePacer) forgive(until time.Time) {
-	if p.paid.After(until) {
-		p.paid = until
+	if p.busyUntil.After(until) {
+		p.busyUntil = until
 	}
-	if p.urgentPaid.After(until) {
-		p.urgentPaid = until
+	if p.urgentBusyUntil.After(until) {
+		p.urgentBusyUntil = until
 	}
 }
 

@@ -33,8 +33,8 @@ func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 	}
 	if userFresh {
 		p.user.fresh = false
-		if p.user.paid.Sub(now) < userBurst*interval { // rounds for other updates must not run up a debt
-			p.user.paid = swim.MaxTime(p.user.paid, now).Add(2 * interval) // for the repeats too
+		if p.user.busyUntil.Sub(now) < userBurst*interval { // rounds for other updates must not run up a debt
+			p.user.busyUntil = swim.MaxTime(p.user.busyUntil, now).Add(2 * interval) // for the repeats too
 		}
 	}
 	p.updates.sent(now, interval, r.HasUpdates, r.Limit/max(1, p.params.GossipNodes))
@@ -59,12 +59,12 @@ func (p *Pacer) End(r Round, unsettled bool) {
 		p.updates.fresh = p.freshRounds(unsettled) // for the updates that had no room
 	} else if r.HasUpdates && p.expectsUpdates(unsettled) {
 		// The round costs a quarter more. So a steady flow of accusations and refutations travels in fewer and fuller packets.
-		p.updates.urgentPaid = p.updates.urgentPaid.Add(p.params.GossipInterval / 4)
+		p.updates.urgentBusyUntil = p.updates.urgentBusyUntil.Add(p.params.GossipInterval / 4)
 	}
 }
 
 // Debt returns for how long the budget for updates about members is used up.
-func (p *Pacer) Debt(now time.Time) time.Duration { return max(0, p.updates.paid.Sub(now)) }
+func (p *Pacer) Debt(now time.Time) time.Duration { return max(0, p.updates.busyUntil.Sub(now)) }
 
 // TransmitLimit returns how often each update is sent.
 func (p *Pacer) TransmitLimit() int { return transmit.Limit(p.params.RetransmitMult, p.table.Len()) }

@@ -12,7 +12,7 @@ import (
 // in every lane, which memberlist empties as fast as its member takes them. When most lanes have carried an event,
 // it leaves the queue of the rounds. So the rounds remain the way for events if the lanes stand still.
 type flood struct {
-	paid          time.Time // until when the rounds would be busy with the events so far, floodAfter intervals from now at most
+	busyUntil     time.Time // until when the rounds would be busy with the events so far, floodAfter intervals from now at most
 	ends          time.Time // paid, as it was at the last event of a flood
 	forwardQueues [transmit.ForwardQueues][]*broadcast
 	bytes         [transmit.ForwardQueues]int
@@ -66,13 +66,13 @@ func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 		flood.drainTimes = append(flood.drainTimes, flood.drainTimes[n-1].Add(cost/statedPackets))
 	}
 	flood.forgetOnset(now)
-	flood.paid = extend(flood.paid, now, cost*time.Duration(c.transmitLimit(events))/time.Duration(c.p.GossipNodes), most)
+	flood.busyUntil = extend(flood.busyUntil, now, cost*time.Duration(c.transmitLimit(events))/time.Duration(c.p.GossipNodes), most)
 	switch {
 	case now.Before(flood.ends):
-		flood.ends = flood.paid
+		flood.ends = flood.busyUntil
 		c.addToForwardQueues(b)
-	case flood.paid.Sub(now) == most:
-		flood.ends = flood.paid
+	case flood.busyUntil.Sub(now) == most:
+		flood.ends = flood.busyUntil
 		flood.roundsRest = now.Add(restIntervals * c.p.GossipInterval)
 		queued := slices.SortedFunc(slices.Values(events.All()), func(a, b *broadcast) int { return cmp.Compare(a.ID(), b.ID()) })
 		for _, b := range append(flood.onset, queued...) {
@@ -91,7 +91,7 @@ func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 
 // forgetOnset empties onset if the rounds have caught up.
 func (f *flood) forgetOnset(now time.Time) {
-	if !f.paid.After(now) {
+	if !f.busyUntil.After(now) {
 		f.onset = nil
 	}
 }
