@@ -76,5 +76,5 @@ func (c *Core) shouldAnswer(now time.Time, m *member) bool {
 	if c.leaving || c.health.Overloaded() {
 		return false
 	}
-	return c.isPartner(now, m) && c.p.PingsOverStream(&m.Record().Node)
+	return c.isUsablePeer(now, m) && c.p.PingsOverStream(&m.Record().Node)
 }

@@ -165,7 +165,7 @@ func New(p swim.Params, rng *rand.Rand) *Core {
 	}
 	c.health = health.New(&c.p, &c.table.Summary)
 	c.damping = damping.New[timerHandler](&c.p, &c.table)
-	c.loss = loss.New(&c.p, &c.table, rng, c.isListedPartner)
+	c.loss = loss.New(&c.p, &c.table, rng, c.isVisiblePeer)
 	c.gate = admit.New(&c.p, &c.table)
 	c.reconcile = reconcile.New(&c.p, &c.table, rng)
 	c.pacer = gossip.NewPacer(&c.p, &c.table.Summary)

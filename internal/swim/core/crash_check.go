@@ -284,7 +284,7 @@ func (c *Core) askForVerdict(now time.Time, m *member) {
 	}
 	sp.askVerdictAt = time.Time{}
 	question := wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(sp.witnesses[0]), Ended: true}
-	for _, to := range c.table.Pick(verdictAsked, c.rng, func(o *member) bool { return o.Record().Wired() && c.isPartner(now, o) }) {
+	for _, to := range c.table.Pick(verdictAsked, c.rng, func(o *member) bool { return o.Record().Wired() && c.isUsablePeer(now, o) }) {
 		c.sendWithPing(to, question.Append(c.fx.Buf), c.pings.newSeq())
 	}
 }

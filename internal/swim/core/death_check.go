@@ -72,7 +72,7 @@ func (d *deathCheck) send(c *Core, now time.Time) {
 	if !heard {
 		return
 	}
-	eligible := func(h *member) bool { return c.isPartner(now, h) }
+	eligible := func(h *member) bool { return c.isUsablePeer(now, h) }
 	for _, h := range c.table.Pick(c.p.IndirectChecks, c.rng, eligible) {
 		c.sendTo(h, c.appendIndirectPing(c.fx.Buf, d.seq, &m.Record().Node, false))
 	}

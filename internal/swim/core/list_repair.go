@@ -23,11 +23,11 @@ func (c *Core) repairList(now time.Time, m *member, difference uint32) {
 	// Only the first repair prefers the zone, because the whole zone may have missed the update.
 	staysNear := c.prefersZone() && first
 	programChooses := c.selection.Pool != nil || c.selection.Preferred != ""
-	partners := []*member{m}
+	peers := []*member{m}
 	if staysNear || programChooses {
-		partners = c.pushPullTargets(now, 1)
+		peers = c.pushPullTargets(now, 1)
 	}
-	for _, to := range partners {
+	for _, to := range peers {
 		c.trace(swim.TraceEvent{Kind: swim.TraceRepair, Node: to.Name()})
 		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to.Endpoint(), Compare: true}, listRepair{})
 	}

@@ -75,7 +75,7 @@ func (c *Core) lossRound(now time.Time) {
 		case loss.PingOverStream:
 			c.dial(now, swim.Dial{Kind: swim.DialPing, To: m.Endpoint(), Seq: a.Seq, Deadline: a.Deadline}, lossPing(a.Seq))
 		case loss.Tell:
-			other := func(o *member) bool { return o != m && c.isListedPartner(now, o) }
+			other := func(o *member) bool { return o != m && c.isVisiblePeer(now, o) }
 			for _, to := range c.table.Pick(c.pacer.TransmitLimit(), c.rng, other) {
 				c.sendTo(to, c.appendReport(wire.Ping{Bare: true}, to, a.Report))
 			}
@@ -104,8 +104,8 @@ func (c *Core) appendReport(ping wire.Ping, to *member, r wire.LossReport) []byt
 	return c.appendSourced(c.fx.Buf, &ping)
 }
 
-func (c *Core) isListedPartner(now time.Time, m *member) bool {
-	return c.isPartner(now, m) && !detailsOf(m).hidden
+func (c *Core) isVisiblePeer(now time.Time, m *member) bool {
+	return c.isUsablePeer(now, m) && !detailsOf(m).hidden
 }
 
 func (c *Core) isLossy(m *member) bool { return c.loss.Holds(m.Name()) }

@@ -105,7 +105,7 @@ func TestLossyMemberLeavesAndReturnsForUsers(t *testing.T) {
 	for _, name := range []string{"m1", "m2", "unknown"} {
 		holdTimer{&damping.Flap[timerHandler]{Name: name}}.onTimer(v.Core, v.now)
 	}
-	if got := v.effects().Notices; len(got) > 0 || v.isListedPartner(v.now, v.table.Named("m1")) {
+	if got := v.effects().Notices; len(got) > 0 || v.isVisiblePeer(v.now, v.table.Named("m1")) {
 		t.Errorf("the hidden member is shown or may help: %+v", got)
 	}
 	v.reportLoss("m1", 0)

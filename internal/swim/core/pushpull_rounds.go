@@ -35,7 +35,7 @@ func (c *Core) pushPullRound(now time.Time) {
 
 // pushPullTargets returns up to k random members to exchange tables with.
 func (c *Core) pushPullTargets(now time.Time, k int) []*member {
-	eligible := func(m *member) bool { return c.isPartner(now, m) }
+	eligible := func(m *member) bool { return c.isUsablePeer(now, m) }
 	targets := c.choose(k, eligible)
 	if c.prefersZone() {
 		c.preferZone(targets, c.rng.IntN(anywhereEvery), eligible)
@@ -43,8 +43,8 @@ func (c *Core) pushPullTargets(now time.Time, k int) []*member {
 	return targets
 }
 
-// isPartner reports whether m is another member that can be asked for its table or for help.
-func (c *Core) isPartner(now time.Time, m *member) bool {
+// isUsablePeer reports whether m is another member that can be asked for its table or for help.
+func (c *Core) isUsablePeer(now time.Time, m *member) bool {
 	return m != c.self && m.State() == swim.Alive && c.heard(now, m)
 }
 
@@ -92,15 +92,15 @@ func (c *Core) syncAgain(now time.Time) {
 // next push/pull. So that node exchanges tables with some members of its own part at once.
 // Repairs take seconds, and older members make none: see TestMergerIsKnownAtOnce.
 
-// mergerPartners is how many members get such a push/pull. In a larger part, their gossip reaches the rest.
-const mergerPartners = 4
+// mergerPeers is how many members get such a push/pull. In a larger part, their gossip reaches the rest.
+const mergerPeers = 4
 
 // OwnPart returns the members for TellOfMerger. It must be called before the other cluster's table is merged.
 func (c *Core) OwnPart(now time.Time) (some []swim.Endpoint) {
 	if c.p.PushPullInterval <= 0 || c.leaving || c.health.Overloaded() {
 		return nil
 	}
-	for _, m := range c.pushPullTargets(now, mergerPartners) {
+	for _, m := range c.pushPullTargets(now, mergerPeers) {
 		some = append(some, m.Endpoint())
 	}
 	return some
@@ -119,7 +119,7 @@ func (c *Core) ShareState(now time.Time, names []string) {
 		return
 	}
 	for _, name := range names {
-		if m := c.table.Named(name); m != nil && c.isPartner(now, m) {
+		if m := c.table.Named(name); m != nil && c.isUsablePeer(now, m) {
 			c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint(), Peek: true, User: true}, nil)
 		}
 	}

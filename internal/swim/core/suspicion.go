@@ -280,7 +280,7 @@ func (c *Core) forwardFailures(now time.Time) {
 	}
 	next := t.After(c.self, 1)
 	first := len(c.fx.Datagrams)
-	for next != c.self && !c.isPartner(now, next) {
+	for next != c.self && !c.isUsablePeer(now, next) {
 		next = t.After(next, 1)
 	}
 	for _, m := range t.All() {

@@ -14,10 +14,10 @@ import (
 // Detector holds the checks of one node, and the members that it hides. After an input, the core must call Run at
 // the time that Next returns.
 type Detector struct {
-	p         *swim.Params
-	table     *table.Table // only read
-	rng       *rand.Rand
-	isPartner func(time.Time, *table.Member) bool
+	p            *swim.Params
+	table        *table.Table // only read
+	rng          *rand.Rand
+	isUsablePeer func(time.Time, *table.Member) bool
 
 	subjects  []*subject
 	probes    [recentProbes]lostProbe // the last ones, the oldest first; zero if the first ping was answered
@@ -79,9 +79,9 @@ const (
 	ackRoundTrips = 5
 )
 
-// New returns a Detector that hides no member. isPartner says which members may be asked for indirect pings.
-func New(p *swim.Params, members *table.Table, rng *rand.Rand, isPartner func(time.Time, *table.Member) bool) Detector {
-	return Detector{p: p, table: members, rng: rng, isPartner: isPartner}
+// New returns a Detector that hides no member. isUsablePeer says which members may be asked for indirect pings.
+func New(p *swim.Params, members *table.Table, rng *rand.Rand, isUsablePeer func(time.Time, *table.Member) bool) Detector {
+	return Detector{p: p, table: members, rng: rng, isUsablePeer: isUsablePeer}
 }
 
 // interval is the unit of all times but those of a recovery. Its lower limit keeps a busy machine from looking like a lossy one.

@@ -200,7 +200,7 @@ func (c *check) wantsStream(now time.Time) bool {
 
 // chooseIndirectPeer returns the name of the member that is to ping m, or "" if there is none.
 func (d *Detector) chooseIndirectPeer(now time.Time, c *check, m *table.Member) string {
-	mayAsk := func(h *table.Member) bool { return h != nil && h.Name() != m.Name() && d.isPartner(now, h) }
+	mayAsk := func(h *table.Member) bool { return h != nil && h.Name() != m.Name() && d.isUsablePeer(now, h) }
 	if via := c.goodPath(now); via != "" && mayAsk(d.table.Peek(via)) {
 		return via
 	}
