@@ -173,7 +173,7 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	defer close(over)
 	ctx, cancel := m.life.Bind(ctx)
 	defer cancel()
-	m.inbox.AwaitEvents(ctx, within, inbox.CallersPatience)
+	m.inbox.AwaitEvents(ctx, within, inbox.CallbackTimeout)
 	_, err := m.driver.Await(ctx, ticket, done)
 	if !driver.Get(m.driver, (*core.Core).LeaveConfirmed) {
 		// Some members that were told directly have not answered, so gossip must spread the

@@ -91,7 +91,7 @@ func (m *Memberlist) update(ctx context.Context, newMeta []byte) error {
 		if t != 0 {
 			m.inbox.Startup.End()
 		}
-		m.inbox.AwaitEvents(ctx, within, inbox.CallersPatience)
+		m.inbox.AwaitEvents(ctx, within, inbox.CallbackTimeout)
 		_, err = m.driver.Await(ctx, t, done)
 		if err == nil && t != 0 {
 			m.linger(ctx, func(s *core.Core) time.Duration { return s.SpreadTime(time.Since(began)) })

@@ -106,8 +106,8 @@ func (parts examiner) publish() {
 
 func (e *examination) add(k *problem.Kind, text string) { e.addAfter(0, k, text) }
 
-func (e *examination) addAfter(patience time.Duration, k *problem.Kind, text string) {
-	e.signs = append(e.signs, problem.Sign{Kind: k, Text: text, Patience: patience})
+func (e *examination) addAfter(minDuration time.Duration, k *problem.Kind, text string) {
+	e.signs = append(e.signs, problem.Sign{Kind: k, Text: text, Patience: minDuration})
 }
 
 func (e *examination) membership(c *core.Condition) {

@@ -98,18 +98,18 @@ after Shutdown may fail, but must return and not panic. Otherwise Memberlist.Shu
 only this check fails, read the members' log.`, (*transportRun).cluster},
 }
 
-func (c *transportCheck) check(t *testing.T, create func(*testing.T, string) memberlist.Transport, patience time.Duration) error {
-	r := &transportRun{t: t, create: create, patience: patience}
+func (c *transportCheck) check(t *testing.T, create func(*testing.T, string) memberlist.Transport, timeout time.Duration) error {
+	r := &transportRun{t: t, create: create, timeout: timeout}
 	defer r.stop()
 	return c.run(r)
 }
 
 // transportRun is one run of a check.
 type transportRun struct {
-	t        *testing.T
-	create   func(*testing.T, string) memberlist.Transport
-	patience time.Duration // how long anything may take
-	peers    []*peer
+	t       *testing.T
+	create  func(*testing.T, string) memberlist.Transport
+	timeout time.Duration // how long anything may take
+	peers   []*peer
 }
 
 // peer is a transport under test.
@@ -170,7 +170,7 @@ func (r *transportRun) stop() {
 func (r *transportRun) shut(p *peer) error {
 	p.down = true
 	done := r.async(p.Shutdown)
-	timeout := time.After(r.patience)
+	timeout := time.After(r.timeout)
 	for {
 		select {
 		case <-p.PacketCh():
@@ -181,7 +181,7 @@ func (r *transportRun) shut(p *peer) error {
 		case err := <-done:
 			return err
 		case <-timeout:
-			return fmt.Errorf("Shutdown did not return within %v", r.patience)
+			return fmt.Errorf("Shutdown did not return within %v", r.timeout)
 		}
 	}
 }
@@ -244,7 +244,7 @@ func (r *transportRun) deliver(from, to *peer, b []byte) (*memberlist.Packet, er
 	written := errors.New("no write has returned")
 	for range tries {
 		writing := r.async(func() error { return from.write(to, bytes.Clone(b)) })
-		for again := time.After(r.patience / tries); again != nil; {
+		for again := time.After(r.timeout / tries); again != nil; {
 			select {
 			case p := <-to.PacketCh():
 				if p == nil {
@@ -263,7 +263,7 @@ func (r *transportRun) deliver(from, to *peer, b []byte) (*memberlist.Packet, er
 			}
 		}
 	}
-	return nil, fmt.Errorf("%d packets of %d bytes were written, and none arrived within %v (result of the last write: %v)", tries, len(b), r.patience, written)
+	return nil, fmt.Errorf("%d packets of %d bytes were written, and none arrived within %v (result of the last write: %v)", tries, len(b), r.timeout, written)
 }
 
 func (r *transportRun) address() error {
@@ -368,7 +368,7 @@ func (r *transportRun) concurrency() error {
 		}))
 	}
 	arrived := map[string]bool{}
-	for timeout := time.After(r.patience); len(arrived) < len(msgs)/2; {
+	for timeout := time.After(r.timeout); len(arrived) < len(msgs)/2; {
 		select {
 		case p := <-b.PacketCh():
 			if p == nil || !b.sent[string(p.Buf)] {
@@ -376,7 +376,7 @@ func (r *transportRun) concurrency() error {
 			}
 			arrived[string(p.Buf)] = true
 		case <-timeout:
-			return fmt.Errorf("%d goroutines wrote %d packets, and %d arrived within %v", writers, len(msgs), len(arrived), r.patience)
+			return fmt.Errorf("%d goroutines wrote %d packets, and %d arrived within %v", writers, len(msgs), len(arrived), r.timeout)
 		}
 	}
 	for _, w := range writing {
@@ -389,13 +389,13 @@ func (r *transportRun) concurrency() error {
 
 // drainUntil reads the packets of p until done delivers.
 func (r *transportRun) drainUntil(p *peer, done <-chan error) error {
-	for timeout := time.After(r.patience); ; {
+	for timeout := time.After(r.timeout); ; {
 		select {
 		case <-p.PacketCh():
 		case err := <-done:
 			return err
 		case <-timeout:
-			return fmt.Errorf("no end within %v", r.patience)
+			return fmt.Errorf("no end within %v", r.timeout)
 		}
 	}
 }
@@ -433,7 +433,7 @@ func (r *transportRun) otherPeers() error {
 		})
 	}
 	time.Sleep(mostDelay / 5)
-	fastest := r.patience
+	fastest := r.timeout
 	for range 10 {
 		began := time.Now()
 		if _, err := r.deliver(a, b, payload(100)); err != nil {
@@ -451,11 +451,11 @@ func (r *transportRun) otherPeers() error {
 func (r *transportRun) stream(a, b *peer) (near, far net.Conn, err error) {
 	dialed := make(chan net.Conn, 1)
 	dialing := r.async(func() error {
-		c, err := a.dial(b, r.patience)
+		c, err := a.dial(b, r.timeout)
 		dialed <- c
 		return err
 	})
-	timeout := time.After(r.patience)
+	timeout := time.After(r.timeout)
 	for dialing != nil || far == nil {
 		select {
 		case err := <-dialing:
@@ -469,10 +469,10 @@ func (r *transportRun) stream(a, b *peer) (near, far net.Conn, err error) {
 				return nil, nil, errors.New("StreamCh is closed or delivered nil")
 			}
 		case <-timeout:
-			return nil, nil, fmt.Errorf("a peer was dialed, and no stream came out of its StreamCh within %v", r.patience)
+			return nil, nil, fmt.Errorf("a peer was dialed, and no stream came out of its StreamCh within %v", r.timeout)
 		}
 	}
-	deadline := time.Now().Add(r.patience)
+	deadline := time.Now().Add(r.timeout)
 	near.SetDeadline(deadline)
 	far.SetDeadline(deadline)
 	return near, far, nil
@@ -552,7 +552,7 @@ func (r *transportRun) deadlines() error {
 	const limit = mostDelay / 5
 	for _, c := range []net.Conn{near, far} {
 		c.SetDeadline(time.Now().Add(limit))
-		if err := r.within(r.patience/2, fmt.Sprintf("Read with a deadline of %v", limit), func() error {
+		if err := r.within(r.timeout/2, fmt.Sprintf("Read with a deadline of %v", limit), func() error {
 			if n, err := c.Read(make([]byte, 1)); err == nil {
 				return fmt.Errorf("Read returned %d bytes that nobody wrote", n)
 			}
@@ -563,7 +563,7 @@ func (r *transportRun) deadlines() error {
 	}
 	for _, c := range []net.Conn{near, far} {
 		c.SetDeadline(time.Now().Add(limit))
-		if err := r.within(r.patience/2, fmt.Sprintf("Write with a deadline of %v, to a peer that does not read,", limit), func() error {
+		if err := r.within(r.timeout/2, fmt.Sprintf("Write with a deadline of %v, to a peer that does not read,", limit), func() error {
 			b := make([]byte, 1<<20)
 			for range 64 { // more than any buffer holds
 				if _, err := c.Write(b); err != nil {
@@ -596,8 +596,8 @@ func (r *transportRun) closing() error {
 			if err != nil {
 				return err
 			}
-		case <-time.After(r.patience / 2):
-			return fmt.Errorf("Read at the %s did not return within %v after Close", []string{"end that was closed", "other end"}[i], r.patience/2)
+		case <-time.After(r.timeout / 2):
+			return fmt.Errorf("Read at the %s did not return within %v after Close", []string{"end that was closed", "other end"}[i], r.timeout/2)
 		}
 	}
 	return nil
@@ -614,7 +614,7 @@ func (r *transportRun) dialTimeout() error {
 				return err
 			}
 		}
-		if err := r.within(r.patience/2, "dialing with a timeout of 50 ms a peer that "+state, func() error {
+		if err := r.within(r.timeout/2, "dialing with a timeout of 50 ms a peer that "+state, func() error {
 			if c, err := a.dial(b, mostDelay/5); err == nil { // the host may accept for the transport
 				c.Close()
 			}
@@ -665,7 +665,7 @@ func (r *transportRun) shutdown() error {
 			return fmt.Errorf("writing while a transport is shut down: %w", err)
 		}
 	}
-	if err := r.within(r.patience, "writing after Shutdown", func() error { a.write(b, []byte("x")); return nil }); err != nil {
+	if err := r.within(r.timeout, "writing after Shutdown", func() error { a.write(b, []byte("x")); return nil }); err != nil {
 		return err
 	}
 	if late {
@@ -692,7 +692,7 @@ func (p *peer) receives(b []byte, limit time.Duration) bool {
 }
 
 // timeToAgree returns how long the members of a cluster may take to see each other.
-func (r *transportRun) timeToAgree() time.Duration { return 3 * r.patience }
+func (r *transportRun) timeToAgree() time.Duration { return 3 * r.timeout }
 
 func (r *transportRun) cluster() error {
 	messages := make(chan string, 100)
@@ -744,8 +744,8 @@ func (r *transportRun) cluster() error {
 		}
 		select {
 		case <-messages:
-		case <-time.After(r.patience):
-			return fmt.Errorf("a message from a to %s did not arrive within %v", n.Name, r.patience)
+		case <-time.After(r.timeout):
+			return fmt.Errorf("a message from a to %s did not arrive within %v", n.Name, r.timeout)
 		}
 	}
 	members[2].Shutdown()

@@ -12,7 +12,7 @@ type sourceFailure struct{ since time.Time }
 
 const (
 	// A node with members can do without its source for a while, as during the maintenance of an API.
-	sourcePatience = 10 * time.Minute
+	sourceFailureTimeout = 10 * time.Minute
 
 	// A problem outlasts the longest round, and ends some time after Follow does.
 	problemLasts = 2 * sourceTime
@@ -22,14 +22,14 @@ const (
 func (s *sourceFailure) note(problems *problem.List, err error, alone bool) {
 	const origin = "source of seeds"
 	s.since = cmp.Or(s.since, time.Now())
-	kind, patience := problem.NoSeed, sourcePatience
+	kind, timeout := problem.NoSeed, sourceFailureTimeout
 	if alone {
-		kind, patience = problem.JoinFailed, problem.Restart
+		kind, timeout = problem.JoinFailed, problem.Restart
 	}
 	if err == nil {
 		s.since = time.Time{}
 	}
-	if err == nil || time.Since(s.since) < patience {
+	if err == nil || time.Since(s.since) < timeout {
 		problems.Clear(origin)
 		return
 	}

@@ -19,8 +19,8 @@ const (
 	// demoPause is the time to read a step before the next begins.
 	demoPause = 1500 * time.Millisecond
 
-	// demoPatience is how long a step may take that needs a few rounds of gossip.
-	demoPatience = 5 * time.Second
+	// demoTimeout is how long a step may take that needs a few rounds of gossip.
+	demoTimeout = 5 * time.Second
 
 	// demoPoll is how often the demo checks a condition. Times that come from no callback
 	// are only as exact as this.
@@ -162,8 +162,8 @@ func names(ms []*demoMember) []string {
 }
 
 // until waits until cond is true and reports whether that happened within patience.
-func until(patience time.Duration, cond func() bool) bool {
-	for end := time.Now().Add(patience); !cond(); time.Sleep(demoPoll) {
+func until(timeout time.Duration, cond func() bool) bool {
+	for end := time.Now().Add(timeout); !cond(); time.Sleep(demoPoll) {
 		if time.Now().After(end) {
 			return false
 		}
@@ -174,9 +174,9 @@ func until(patience time.Duration, cond func() bool) bool {
 // all waits until told reports true for every member in ms. It returns how long after
 // begin the first and the last of them were told. what is for the error "birch and elm
 // did not <what> within 5s".
-func all(ms []*demoMember, begin time.Time, patience time.Duration, what string, told func(*demoMember) (time.Time, bool)) (first, last time.Duration, err error) {
+func all(ms []*demoMember, begin time.Time, timeout time.Duration, what string, told func(*demoMember) (time.Time, bool)) (first, last time.Duration, err error) {
 	var missing []*demoMember
-	ok := until(patience, func() bool {
+	ok := until(timeout, func() bool {
 		missing = nil
 		first = 0
 		last = 0
@@ -195,7 +195,7 @@ func all(ms []*demoMember, begin time.Time, patience time.Duration, what string,
 		return len(missing) == 0
 	})
 	if !ok {
-		return 0, 0, fmt.Errorf("%s did not %s within %v", listing(names(missing)), what, patience)
+		return 0, 0, fmt.Errorf("%s did not %s within %v", listing(names(missing)), what, timeout)
 	}
 	return first, last, nil
 }

@@ -67,7 +67,7 @@ func (d *demo) join() error {
 	}
 	d.tell.say("%s have joined through %s", listing(names(d.others(seed))), seed.name)
 	want := len(d.members)
-	_, last, err := all(d.members, begin, demoPatience, "learn about everybody", func(m *demoMember) (time.Time, bool) {
+	_, last, err := all(d.members, begin, demoTimeout, "learn about everybody", func(m *demoMember) (time.Time, bool) {
 		return time.Now(), len(m.alive()) == want
 	})
 	if err != nil {
@@ -86,7 +86,7 @@ func (d *demo) talk() error {
 	if err := speaker.node.UserEvent(demoEvent, []byte(demoPayload), false); err != nil {
 		return err
 	}
-	first, last, err := all(others, begin, demoPatience, "hear it", func(m *demoMember) (time.Time, bool) {
+	first, last, err := all(others, begin, demoTimeout, "hear it", func(m *demoMember) (time.Time, bool) {
 		return m.heard(demoEvent, demoPayload)
 	})
 	if err != nil {
@@ -106,7 +106,7 @@ func (d *demo) update() error {
 	if err := updater.node.SetTags(demoNewTags); err != nil {
 		return fmt.Errorf("%s could not spread its tags: %w", updater.name, err)
 	}
-	first, last, err := all(others, begin, demoPatience, "learn of the new tags", func(m *demoMember) (time.Time, bool) {
+	first, last, err := all(others, begin, demoTimeout, "learn of the new tags", func(m *demoMember) (time.Time, bool) {
 		c := m.latest(updater.name)
 		return c.at, maps.Equal(c.Tags, demoNewTags)
 	})
@@ -120,7 +120,7 @@ func (d *demo) update() error {
 func (d *demo) ask() error {
 	leader := d.members[demoUpdater]
 	d.tell.say("%s sends the query %q to the members with %s", leader.name, demoQuery, demoTags)
-	response, err := leader.node.Query(demoQuery, nil, &serf.QueryParam{FilterTags: demoTags.Filter(), Timeout: demoPatience})
+	response, err := leader.node.Query(demoQuery, nil, &serf.QueryParam{FilterTags: demoTags.Filter(), Timeout: demoTimeout})
 	if err != nil {
 		return fmt.Errorf("%s could not ask: %w", leader.name, err)
 	}
@@ -131,7 +131,7 @@ func (d *demo) ask() error {
 		last = a.Took
 	}
 	if missing := response.Missing(); len(missing) > 0 {
-		return fmt.Errorf("%s did not answer within %v", listing(missing), demoPatience)
+		return fmt.Errorf("%s did not answer within %v", listing(missing), demoTimeout)
 	}
 	for _, m := range d.others(leader) {
 		want = append(want, m.name+tie+demoLoad(m.name))
@@ -159,7 +159,7 @@ func (d *demo) leave() error {
 		return fmt.Errorf("%s could not shut down: %w", leaver.name, err)
 	}
 	d.tell.say("%s has told enough others and is shut down", leaver.name)
-	_, last, err := all(others, begin, demoPatience, "learn that it left", func(m *demoMember) (time.Time, bool) {
+	_, last, err := all(others, begin, demoTimeout, "learn that it left", func(m *demoMember) (time.Time, bool) {
 		c := m.latest(leaver.name)
 		return c.at, c.Status == serf.StatusLeft || c.Status == serf.StatusFailed
 	})
@@ -182,7 +182,7 @@ func (d *demo) spawn() (err error) {
 	if err != nil {
 		return fmt.Errorf("%s could not start: %w", demoVictim, err)
 	}
-	if _, _, err := all(d.running(), time.Now(), demoPatience, "learn about "+demoVictim, func(m *demoMember) (time.Time, bool) {
+	if _, _, err := all(d.running(), time.Now(), demoTimeout, "learn about "+demoVictim, func(m *demoMember) (time.Time, bool) {
 		c := m.latest(demoVictim)
 		return c.at, c.Status == serf.StatusAlive
 	}); err != nil {
@@ -202,7 +202,7 @@ func (d *demo) kill() error {
 	begin := time.Now()
 	d.killChild()
 	// A busy machine may take the time of an ordinary suspicion.
-	_, last, err := all(survivors, begin, 3*demoPatience, "find out", func(m *demoMember) (time.Time, bool) {
+	_, last, err := all(survivors, begin, 3*demoTimeout, "find out", func(m *demoMember) (time.Time, bool) {
 		c := m.latest(demoVictim)
 		return c.at, c.Status == serf.StatusFailed
 	})

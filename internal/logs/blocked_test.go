@@ -28,7 +28,7 @@ func TestBlockedLoggerThatNamesFilesHoldsUpNobody(t *testing.T) {
 			l := New(nil, log.New(blocked, "", flags), nil)
 			began := time.Now()
 			l.Write(Isolated)
-			if took := time.Since(began); took != patience {
+			if took := time.Since(began); took != writeTimeout {
 				t.Errorf("flags %d: a line took %v", flags, took)
 			}
 			const want = ": [WARN] memberlist: "

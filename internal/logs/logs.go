@@ -24,8 +24,8 @@ import (
 const valueMax = 4096
 
 const (
-	// patience is how long the node waits until the program's log has taken a line.
-	patience = 100 * time.Millisecond
+	// writeTimeout is how long the node waits until the program's log has taken a line.
+	writeTimeout = 100 * time.Millisecond
 
 	// maxWaiting bounds the lines that wait for the program's log. Further ones are dropped.
 	maxWaiting = 16
@@ -146,7 +146,7 @@ func (l *Logger) writeAsync(line *Line, write func()) {
 		defer l.waiting.Add(-1)
 		write()
 	}()
-	late := time.NewTimer(patience)
+	late := time.NewTimer(writeTimeout)
 	defer late.Stop()
 	select {
 	case <-done:

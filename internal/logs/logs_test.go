@@ -278,7 +278,7 @@ func TestALogThatBlocksHoldsUpNobody(t *testing.T) {
 		for i := range Burst {
 			l.Write(AckLate, i)
 		}
-		if took := time.Since(began); took != maxWaiting*patience {
+		if took := time.Since(began); took != maxWaiting*writeTimeout {
 			t.Errorf("%d lines took %v", Burst, took)
 		}
 		close(h.release)

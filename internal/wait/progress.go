@@ -88,14 +88,14 @@ func (p *Progress) Stop() {
 // Await waits until the entry with this number is done. It returns false if ctx ends
 // first, or if no entry ends for as long as patience, which means that one callback
 // takes longer. With a patience of 0 it waits for any callback.
-func (p *Progress) Await(ctx context.Context, number uint64, patience time.Duration) bool {
+func (p *Progress) Await(ctx context.Context, number uint64, timeout time.Duration) bool {
 	done := p.waiter(number, false)
 	if done == nil {
 		return true
 	}
 	var expired <-chan time.Time
-	if patience > 0 {
-		ticker := time.NewTicker(patience)
+	if timeout > 0 {
+		ticker := time.NewTicker(timeout)
 		defer ticker.Stop()
 		expired = ticker.C
 	}
@@ -133,7 +133,7 @@ func (p *Progress) AwaitBriefly(number uint64) {
 
 // waiter returns a channel that is closed when the entry is done, or nil if there
 // is nothing to wait for.
-func (p *Progress) waiter(number uint64, impatient bool) <-chan struct{} {
+func (p *Progress) waiter(number uint64, brief bool) <-chan struct{} {
 	if p.done.Load() >= number {
 		return nil // the usual case
 	}
@@ -141,7 +141,7 @@ func (p *Progress) waiter(number uint64, impatient bool) <-chan struct{} {
 	defer p.mu.Unlock()
 	p.waiting.Store(int64(len(p.waiters) + 1)) // before done is read, see FinishTo
 	done := p.done.Load()
-	gaveUpBefore := impatient && p.late == done+1 // on the callback that still runs
+	gaveUpBefore := brief && p.late == done+1 // on the callback that still runs
 	if p.stopped || done >= number || gaveUpBefore {
 		p.waiting.Store(int64(len(p.waiters)))
 		return nil

@@ -242,9 +242,9 @@ func (q *eventQueue) stop() {
 	q.backlog = swim.Backlog{}
 }
 
-// CallersPatience is how long Join, Leave and UpdateNode wait for one callback. After that the
+// CallbackTimeout is how long Join, Leave and UpdateNode wait for one callback. After that the
 // callback counts as blocked: it may be waiting for their caller.
-const CallersPatience = life.BlockedAfter
+const CallbackTimeout = life.BlockedAfter
 
 // CurrentCallback returns the event callback in progress, if the caller is that callback or a
 // goroutine that the callback has started. Otherwise it returns 0. Methods that end with
@@ -252,7 +252,7 @@ const CallersPatience = life.BlockedAfter
 //
 // Only the number of the goroutine tells such a call from other calls, because these methods have
 // no argument for it. Without the numbers, a call from within a callback would wait for
-// CallersPatience.
+// CallbackTimeout.
 func (b *Inbox) CurrentCallback() stacktrace.Goroutine {
 	b.events.mu.Lock()
 	callback := b.events.callback
@@ -273,13 +273,13 @@ func (b *Inbox) CurrentCallback() stacktrace.Goroutine {
 //
 // within is what CurrentCallback returned when the method began. While that callback runs,
 // AwaitEvents does not wait, because the callback waits for the method.
-func (b *Inbox) AwaitEvents(ctx context.Context, within stacktrace.Goroutine, patience time.Duration) bool {
+func (b *Inbox) AwaitEvents(ctx context.Context, within stacktrace.Goroutine, timeout time.Duration) bool {
 	q := &b.events
 	q.mu.Lock()
 	last := q.progress.Last()
 	own := within != 0 && q.callback == within
 	q.mu.Unlock()
-	return !own && q.progress.Await(ctx, last, patience)
+	return !own && q.progress.Await(ctx, last, timeout)
 }
 
 // Delivered returns a function that reports whether the events that wait now have been delivered.

@@ -116,7 +116,7 @@ func (b *Inbox) HoldUserData() (release func()) {
 // user state. If AwaitEvents does not wait that long, the state follows later. TellJoined
 // returns the callback for which the next call need not wait: see AwaitEvents.
 func (b *Inbox) TellJoined(ctx context.Context, within stacktrace.Goroutine, state []byte) stacktrace.Goroutine {
-	if b.AwaitEvents(ctx, within, CallersPatience) {
+	if b.AwaitEvents(ctx, within, CallbackTimeout) {
 		b.program.MergeRemoteState(state, true)
 		return within
 	}

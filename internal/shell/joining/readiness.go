@@ -53,9 +53,9 @@ func (j *Joiner) KnowsOthers() bool { return !driver.Get(j.driver, (*core.Core).
 // aloneFor is how long a node that may be the first waits for others.
 const aloneFor = time.Minute
 
-// dnsPatience is how long a timeout of DNS keeps a node from being the first. It is limited,
+// dnsWaitTimeout is how long a timeout of DNS keeps a node from being the first. It is limited,
 // because a name server without its upstream can time out on every name that does not exist yet.
-const dnsPatience = 10 * time.Minute
+const dnsWaitTimeout = 10 * time.Minute
 
 // ReadyWait decides for one call of seeds.Follow when the node has joined, or is the first member.
 type ReadyWait struct {
@@ -65,13 +65,13 @@ type ReadyWait struct {
 	began  time.Time // of the wait for aloneFor
 	warned bool
 
-	dnsDeadline time.Time // the end of dnsPatience
+	dnsDeadline time.Time // the end of dnsWaitTimeout
 	awaitsDNS   bool      // a look-up of this round has timed out before that
 }
 
 // NewReadyWait begins the wait.
 func (j *Joiner) NewReadyWait() ReadyWait {
-	return ReadyWait{node: j, began: time.Now(), dnsDeadline: time.Now().Add(dnsPatience)}
+	return ReadyWait{node: j, began: time.Now(), dnsDeadline: time.Now().Add(dnsWaitTimeout)}
 }
 
 // Balancers returns the addresses that have led a waiting node to itself, and may lead to another node next time.

@@ -28,9 +28,9 @@ const (
 	// outboxWriters bounds the goroutines that write.
 	outboxWriters = 8192
 
-	// outboxPatience is how long a packet waits for a writer before more writers start.
+	// outboxTimeout is how long a packet waits for a writer before more writers start.
 	// Most transports need less time for a packet, and then one writer is enough.
-	outboxPatience = time.Millisecond
+	outboxTimeout = time.Millisecond
 
 	// Bounds on the memory that an empty outQueue keeps, in packets, and on outbox.texts.
 	outboxKeep  = 2048
@@ -48,8 +48,8 @@ const (
 //	pushPacket → line → writeLoop → transport
 //
 // Usually one writer takes the packets out of the line, one after the other, and ends when
-// the line is empty. While a packet waits for longer than outboxPatience, the number of
-// writers doubles every outboxPatience. So one destination that blocks the transport delays
+// the line is empty. While a packet waits for longer than outboxTimeout, the number of
+// writers doubles every outboxTimeout. So one destination that blocks the transport delays
 // the others by about a millisecond.
 //
 // Two writers never write to one destination. A writer that finds a packet for another writer's
@@ -130,7 +130,7 @@ func (s *Sender) pushPacket(p *outPacket) error {
 		s.startWriter()
 	} else if !o.ticking {
 		o.ticking = true
-		time.AfterFunc(outboxPatience, s.addWriters)
+		time.AfterFunc(outboxTimeout, s.addWriters)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (s *Sender) startWriter() {
 }
 
 // addWriters doubles the writers if a packet has been in the line since the last tick. It is
-// called every outboxPatience while packets are in the line.
+// called every outboxTimeout while packets are in the line.
 func (s *Sender) addWriters() {
 	o := &s.outbox
 	o.mu.Lock()
@@ -161,7 +161,7 @@ func (s *Sender) addWriters() {
 		}
 	}
 	o.tick++
-	time.AfterFunc(outboxPatience, s.addWriters)
+	time.AfterFunc(outboxTimeout, s.addWriters)
 }
 
 // writeLoop gives packets to the transport until none is left for w. startWriter starts it.

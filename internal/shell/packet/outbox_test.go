@@ -33,7 +33,7 @@ func TestWaitingPacketsAreBounded(t *testing.T) {
 		fill := func(host string) (n int) { // until the queue of a destination is full
 			for ; n < 1000; n++ {
 				err := s.pushPacket(&outPacket{route: route{to: swim.Endpoint{Host: host}}, buf: make([]byte, size)})
-				time.Sleep(20 * outboxPatience) // until there is a writer
+				time.Sleep(20 * outboxTimeout) // until there is a writer
 				if err != nil {
 					if !errors.Is(err, errOutboxFull) {
 						t.Error(err)
@@ -74,7 +74,7 @@ func TestWritersAreBounded(t *testing.T) {
 				t.Fatalf("%d destinations: %v", i+1, err)
 			}
 		}
-		time.Sleep(30 * outboxPatience)
+		time.Sleep(30 * outboxTimeout)
 		if n := writersOf(s); n != outboxWriters {
 			t.Errorf("%d writers for %d destinations that block", n, outboxWriters+10)
 		}
@@ -94,7 +94,7 @@ func writersOf(s *Sender) int {
 }
 
 // One writer is enough for any number of destinations, until the transport blocks. Then
-// the number of writers doubles every outboxPatience.
+// the number of writers doubles every outboxTimeout.
 func TestWritersGrowOnlyWhileTheTransportBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var pause atomic.Int64
@@ -114,7 +114,7 @@ func TestWritersGrowOnlyWhileTheTransportBlocks(t *testing.T) {
 		}
 		pause.Store(int64(time.Minute))
 		send()
-		time.Sleep(20 * outboxPatience)
+		time.Sleep(20 * outboxTimeout)
 		if n := writersOf(s); n != 1000 {
 			t.Errorf("%d writers for 1000 destinations that block", n)
 		}
@@ -132,7 +132,7 @@ func TestPacketsToOneDestinationKeepTheirOrder(t *testing.T) {
 			buf  []byte
 		}
 		written := make(chan packet, 1000)
-		s := senderTo(func(buf []byte, addr string) { time.Sleep(3 * outboxPatience); written <- packet{addr, buf} })
+		s := senderTo(func(buf []byte, addr string) { time.Sleep(3 * outboxTimeout); written <- packet{addr, buf} })
 		for i := range 300 {
 			to := route{to: swim.Endpoint{Host: fmt.Sprint(i % 3)}}
 			if err := s.pushPacket(&outPacket{route: to, buf: []byte{byte(i / 3)}}); err != nil {

@@ -17,9 +17,9 @@ const confirmShare = 4
 func (e *Exchanger) confirmMembers() {
 	began := time.Now()
 	for pause := time.Millisecond; ; pause *= 2 {
-		var patience time.Duration
-		e.driver.Step(func(s *core.Core, now time.Time) { patience = s.PingStale(now) })
-		left := min(patience, e.streams.Timeout()/confirmShare) - time.Since(began)
+		var timeout time.Duration
+		e.driver.Step(func(s *core.Core, now time.Time) { timeout = s.PingStale(now) })
+		left := min(timeout, e.streams.Timeout()/confirmShare) - time.Since(began)
 		if left <= 0 || !wait.Sleep(e.life.Context(), min(pause, left)) {
 			return
 		}

@@ -25,7 +25,7 @@ func untilProbe(s *Core, now time.Time) *probe {
 // maxLag is the longest lag, in ProbeIntervals.
 const maxLag = 6
 
-func lagOf(s *Core) time.Duration { return s.health.Patience() * 2 / 3 }
+func lagOf(s *Core) time.Duration { return s.health.LagTimeout() * 2 / 3 }
 
 // setLag lets so many acks take d that the lag is d.
 func setLag(s *Core, d time.Duration) {

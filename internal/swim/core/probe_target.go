@@ -41,7 +41,7 @@ func (c *Core) probeRound(now, due time.Time) {
 		m = c.randomTarget()
 	}
 	if m != nil {
-		c.startPatientProbe(now, m, c.health.Grace(now.Sub(due)))
+		c.startProbeWithGrace(now, m, c.health.Grace(now.Sub(due)))
 		c.roundsProbe = detailsOf(m).probe
 		if !c.heard(now, m) {
 			// Invented members could use up the probes, and crashes would be noticed minutes late.

@@ -56,11 +56,11 @@ func (c *Core) MarkStale(now time.Time, entries []swim.Entry) {
 	}
 }
 
-// stalePatience allows for a distant member, or for a second ping. It is short, because members that have gone never answer.
-const stalePatience = 500 * time.Millisecond
+// staleAckTimeout allows for a distant member, or for a second ping. It is short, because members that have gone never answer.
+const staleAckTimeout = 500 * time.Millisecond
 
 // PingStale pings all stale members. It returns how long the table for a joining node waits for their acks at most, or 0 if none is missing.
-func (c *Core) PingStale(now time.Time) (patience time.Duration) {
+func (c *Core) PingStale(now time.Time) (timeout time.Duration) {
 	c.checkContact(now)
 	if c.reconcile.Stale.Len() == 0 {
 		return 0
@@ -68,10 +68,10 @@ func (c *Core) PingStale(now time.Time) (patience time.Duration) {
 	for _, m := range c.table.All() {
 		if m.State() == swim.Alive && c.reconcile.Stale.Has(m.Name()) {
 			c.pingStale(now, m)
-			patience = stalePatience + c.rtt.Average()
+			timeout = staleAckTimeout + c.rtt.Average()
 		}
 	}
-	return patience
+	return timeout
 }
 
 func (c *Core) pingStale(now time.Time, m *member) {

@@ -126,19 +126,19 @@ func (h *Health) ObserveNoAck(now time.Time) {
 // timelyLag returns the longest lag that is no overload.
 func (h *Health) timelyLag() time.Duration { return h.p.ProbeTimeout * 2 / 3 }
 
-// Patience returns how long any ack may take at present.
-func (h *Health) Patience() time.Duration {
+// LagTimeout returns how long any ack may take at present.
+func (h *Health) LagTimeout() time.Duration {
 	if !h.p.Has(swim.MechAdaptiveTimeout) {
 		return 0
 	}
-	return h.overload.patience()
+	return h.overload.lagTimeout()
 }
 
-// patience returns the recent round trips with a margin of one half.
-func (p *overload) patience() time.Duration { return p.lag * 3 / 2 }
+// lagTimeout returns the recent round trips with a margin of one half.
+func (p *overload) lagTimeout() time.Duration { return p.lag * 3 / 2 }
 
 // Overloaded reports whether acks come late at present. Then a node begins no push/pull that only saves time.
-func (h *Health) Overloaded() bool { return h.Patience() > h.p.ProbeTimeout }
+func (h *Health) Overloaded() bool { return h.LagTimeout() > h.p.ProbeTimeout }
 
 // Starved reports whether this node lacks processor time: it falls behind, or its health has not recovered from a pause.
 // Only answered probes end that state. So a lone node is never starved, and a pause does not count with one other
@@ -168,7 +168,7 @@ func (h *Health) SkipsRound(now time.Time) bool {
 
 // BackOff returns twice the time by which the patience exceeds ProbeInterval. It is the least ack timeout,
 // and up to LongestProbeGap the least time between two probes.
-func (h *Health) BackOff() time.Duration { return 2 * max(0, h.Patience()-h.p.ProbeInterval) }
+func (h *Health) BackOff() time.Duration { return 2 * max(0, h.LagTimeout()-h.p.ProbeInterval) }
 
 // LongestProbeGap bounds the time for which the probe of one round holds up those of the next rounds, unless an ack may
 // still come. Only probes can show that an overload has ended. The node probes in every second cycle of SkipsRound, and in every cycle after a timely ack.

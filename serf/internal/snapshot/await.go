@@ -2,8 +2,8 @@ package snapshot
 
 import "time"
 
-// patience is how long an event waits for a disk that hangs.
-const patience = 500 * time.Millisecond
+// awaitTimeout is how long an event waits for a disk that hangs.
+const awaitTimeout = 500 * time.Millisecond
 
 // Requests has the calls of Await. The goroutine that calls Flush answers each by closing it, after SetClocks and Flush.
 func (f *File) Requests() <-chan chan struct{} { return f.requests }
@@ -16,7 +16,7 @@ func (f *File) Await(event, clock uint64) {
 	}
 	f.awaited = clock
 	flushed := make(chan struct{})
-	late := time.After(patience)
+	late := time.After(awaitTimeout)
 	select {
 	case f.requests <- flushed:
 		select {

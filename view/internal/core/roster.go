@@ -138,14 +138,14 @@ func (f *founder) evaluateRoster(m *member) int {
 		return 0
 	}
 	f.stuckSince = cmp.Or(f.stuckSince, f.now)
-	patience := f.summary.Lease // voters that have just met again may still elect
+	timeout := f.summary.Lease // voters that have just met again may still elect
 	switch {
 	case m.isAnswered(): // a first view is under way, but the roster may be slow
-		patience = firstViewTimeout(f.summary.Lease, r.ended-r.began)
+		timeout = firstViewTimeout(f.summary.Lease, r.ended-r.began)
 	case count(f.summary.Seats, f.keptState) <= len(f.summary.Seats)/2 && !f.justStartedAlone():
-		patience = 0
+		timeout = 0
 	}
-	if f.now-f.stuckSince < patience {
+	if f.now-f.stuckSince < timeout {
 		return 0
 	}
 	return len(r.names)

@@ -77,7 +77,7 @@ func TestWhichChangeOfPeersHastensAnElection(t *testing.T) {
 			g.SetPeers(strings.Split(after, ""), nil)
 		}
 	}
-	hastened := func(g *group) bool { return g.voter.electAt < g.now+g.voter.patience() }
+	hastened := func(g *group) bool { return g.voter.electAt < g.now+g.voter.timeout() }
 	outcomes(t, (*group).followB, hastened, map[bool]when{
 		true:  {"the leader goes": peers("abc", "ac")},
 		false: {"a voter returns": peers("ab", "abc"), "the leader was never listed": peers("ac", "acd")},

@@ -12,20 +12,20 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// patientListener waits while the process has no file descriptors, because servers would log each attempt.
+// backoffListener waits while the process has no file descriptors, because servers would log each attempt.
 // Only one goroutine may call Accept.
-type patientListener struct {
+type backoffListener struct {
 	net.Listener
 	ctx    context.Context
 	log    *slog.Logger
 	logged time.Time
 }
 
-func (a *Agent) patient(l net.Listener) net.Listener {
-	return &patientListener{Listener: l, ctx: a.ctx, log: a.log}
+func (a *Agent) withBackoff(l net.Listener) net.Listener {
+	return &backoffListener{Listener: l, ctx: a.ctx, log: a.log}
 }
 
-func (l *patientListener) Accept() (net.Conn, error) {
+func (l *backoffListener) Accept() (net.Conn, error) {
 	var pause wait.Backoff
 	for {
 		conn, err := l.Listener.Accept()

@@ -30,7 +30,7 @@ func TestLackOfFileDescriptorsIsLoggedOnce(t *testing.T) {
 		var log strings.Builder
 		a := &Agent{ctx: t.Context(), log: slog.New(slog.NewTextHandler(&log, nil))}
 		s := http.Server{ErrorLog: slog.NewLogLogger(a.log.Handler(), slog.LevelWarn)}
-		err := s.Serve(a.patient(exhaustedListener{until: time.Now().Add(3 * time.Minute)}))
+		err := s.Serve(a.withBackoff(exhaustedListener{until: time.Now().Add(3 * time.Minute)}))
 		if lines := strings.Count(log.String(), "\n"); lines != 1 || err != net.ErrClosed {
 			t.Errorf("%d lines, and then %v", lines, err)
 		}

@@ -127,7 +127,7 @@ func (a *Agent) serve(l net.Listener, h http.Handler) {
 		},
 	}
 	a.loops.Go(func() {
-		if err := s.Serve(limitHosts(a.patient(l), maxConnections/2)); a.ctx.Err() == nil {
+		if err := s.Serve(limitHosts(a.withBackoff(l), maxConnections/2)); a.ctx.Err() == nil {
 			a.log.Error("requests are no longer answered", "addr", l.Addr(), "err", err)
 		}
 	})

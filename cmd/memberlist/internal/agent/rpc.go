@@ -85,6 +85,6 @@ func (a *Agent) serveRPC(l net.Listener) {
 	if l != nil {
 		limited := limitHosts(l, serfrpc.MaxClients/2)
 		limited.refused = func(from net.Addr) { a.rpc.WarnOfLimit(from, "connections of one host", limited.most) }
-		a.loops.Go(func() { a.rpc.Serve(a.ctx, a.patient(limited)) })
+		a.loops.Go(func() { a.rpc.Serve(a.ctx, a.withBackoff(limited)) })
 	}
 }

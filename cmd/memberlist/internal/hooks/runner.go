@@ -270,7 +270,7 @@ func answer(h Handler, q *serf.Query, output []byte) error {
 
 // Close lets the handlers work on their queues until patience has passed. Then it stops them as after a timeout, and
 // waits until they have ended. A script without a timeout is left running.
-func (r *Runner) Close(patience time.Duration) {
+func (r *Runner) Close(timeout time.Duration) {
 	r.mu.Lock()
 	for _, w := range r.workers {
 		w.close()
@@ -282,7 +282,7 @@ func (r *Runner) Close(patience time.Duration) {
 	r.mu.Unlock()
 	r.closing()
 	defer r.stopReaping()
-	defer time.AfterFunc(patience, r.cancel).Stop()
+	defer time.AfterFunc(timeout, r.cancel).Stop()
 	r.loops.Wait()
 	if n := r.undelivered.Swap(0); n > 0 {
 		r.log.Warn("the agent stops, and handlers miss the events that waited for them", "events", n)

@@ -96,8 +96,8 @@ func formatOf(u *url.URL) string {
 const (
 	postTimeout = 5 * time.Second
 
-	// maxPatience is how long a webhook can put one event off with Retry-After or the status 429.
-	maxPatience = time.Hour
+	// maxRetryTime is how long a webhook can put one event off with Retry-After or the status 429.
+	maxRetryTime = time.Hour
 )
 
 // pauses lie between the attempts for which the webhook names no time.
@@ -118,7 +118,7 @@ func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) erro
 		mac.Write(c.body)
 		header.Set("X-Memberlist-Signature", fmt.Sprintf("sha256=%x", mac.Sum(nil)))
 	}
-	deadline := time.Now().Add(maxPatience)
+	deadline := time.Now().Add(maxRetryTime)
 	left := pauses[:]
 	warned := false
 	for {
@@ -175,7 +175,7 @@ func (r *Runner) postOnce(to *url.URL, header http.Header, c content) (again boo
 	return again, retryAfter(answer.Header), err
 }
 
-// retryAfter returns the pause that an answer asks for, from a second to maxPatience, or else 0 (RFC 9110, 10.2.3).
+// retryAfter returns the pause that an answer asks for, from a second to maxRetryTime, or else 0 (RFC 9110, 10.2.3).
 func retryAfter(header http.Header) time.Duration {
 	value := header.Get("Retry-After")
 	if value != "" && header.Get("X-RateLimit-Scope") != "shared" { // old versions of Discord's API give Retry-After in milliseconds
@@ -191,7 +191,7 @@ func retryAfter(header http.Header) time.Duration {
 	} else if err != nil || math.IsNaN(seconds) {
 		return 0
 	}
-	return time.Duration(min(max(seconds, 1), maxPatience.Seconds()) * float64(time.Second))
+	return time.Duration(min(max(seconds, 1), maxRetryTime.Seconds()) * float64(time.Second))
 }
 
 const (

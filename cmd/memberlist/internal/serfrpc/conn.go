@@ -27,7 +27,7 @@ type replyHeader struct {
 
 // Dial connects to an agent, and sends key unless it is empty.
 func Dial(addr, key string) (*Conn, error) {
-	conn, err := net.DialTimeout("tcp", addr, patience)
+	conn, err := net.DialTimeout("tcp", addr, ioTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func Dial(addr, key string) (*Conn, error) {
 
 func greet(conn net.Conn, key string) (*Conn, error) {
 	c := &Conn{conn: conn, in: bufio.NewReader(conn)}
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(ioTimeout))
 	err := c.Call("handshake", fields{"Version": 1}, nil)
 	if err == nil && key != "" {
 		err = c.Call("auth", fields{"AuthKey": key}, nil)

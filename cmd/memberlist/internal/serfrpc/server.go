@@ -34,8 +34,8 @@ import (
 const (
 	maxBacklog = 4096 // events that wait for one client; it misses further ones
 
-	// patience is the time that a client has for its handshake and key, and to read one reply.
-	patience = 10 * time.Second
+	// ioTimeout is the time that a client has for its handshake and key, and to read one reply.
+	ioTimeout = 10 * time.Second
 
 	// linger is how long a client has to close its connection after a refusal, or after the reply to "leave".
 	// If the server closed it at once, Serf's client would often report "client closed" and not the reply.
@@ -183,7 +183,7 @@ func (c *client) serve(ctx context.Context) (err error) {
 	var cancel context.CancelFunc
 	c.ctx, cancel = context.WithCancel(ctx)
 	defer cancel()
-	c.conn.SetReadDeadline(time.Now().Add(patience))
+	c.conn.SetReadDeadline(time.Now().Add(ioTimeout))
 	requests := make(chan request)
 	readErr := make(chan error, 1)
 	c.loops.Go(func() { readErr <- c.readLoop(requests) })
@@ -269,7 +269,7 @@ type fields map[string]any
 
 // send writes a reply. body and failure may be nil.
 func (c *client) send(seq uint64, body any, failure error) error {
-	c.conn.SetWriteDeadline(time.Now().Add(patience))
+	c.conn.SetWriteDeadline(time.Now().Add(ioTimeout))
 	out := bufio.NewWriter(c.conn)
 	encoder := codec.NewEncoder(out, format)
 	err := encoder.Encode(fields{"Seq": seq, "Error": cmp.Or[error](failure, refusal("")).Error()})

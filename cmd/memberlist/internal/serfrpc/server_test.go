@@ -139,7 +139,7 @@ func TestSilentNonMembersLoseTheirPlaces(t *testing.T) {
 			dial(t.Context(), t, s).call("handshake", fields{"Version": 1}, "")
 		}
 		dial(t.Context(), t, s).call("handshake", nil, "EOF")
-		time.Sleep(patience + time.Second)
+		time.Sleep(ioTimeout + time.Second)
 		login(t.Context(), t, s)
 		idle.call("stop", nil, "")
 	})
@@ -191,7 +191,7 @@ func TestHungClientDelaysNobody(t *testing.T) {
 		stopAgent()
 		time.Sleep(2 * time.Second)
 		hungAtTheEnd.call("stop", nil, "EOF")
-		time.Sleep(patience)
+		time.Sleep(ioTimeout)
 		hung.call("stop", nil, "EOF")
 	})
 }
