@@ -48,10 +48,10 @@ func (p Path) String() string {
 	return fmt.Sprintf("%s reaches %s in %s; %d of %d pings answered", from, to, human.Duration(p.RTT), p.Answered, p.Sent)
 }
 
-// Between sends pathPings pings of each kind, pathPause apart.
+// Between sends pathPings pings of each kind, pathPingGap apart.
 const (
-	pathPings = 10
-	pathPause = 10 * time.Millisecond
+	pathPings   = 10
+	pathPingGap = 10 * time.Millisecond
 )
 
 // Between measures the round trip from member a to member b, now. It asks a several times to ping
@@ -71,7 +71,7 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 	if a == m.name {
 		pings = []driver.Operation{pingDirectly(to)}
 	}
-	ends, err := m.driver.MeasureAll(ctx, slices.Repeat(pings, pathPings), pathPause/time.Duration(len(pings)))
+	ends, err := m.driver.MeasureAll(ctx, slices.Repeat(pings, pathPings), pathPingGap/time.Duration(len(pings)))
 	if err != nil {
 		return Path{}, err
 	}

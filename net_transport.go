@@ -293,7 +293,7 @@ func (t *NetTransport) StreamCh() <-chan net.Conn { return t.streams }
 
 // acceptLoop delivers the streams that others open.
 func (t *NetTransport) acceptLoop(listener *net.TCPListener) {
-	var pause wait.Backoff
+	var backoff wait.Backoff
 	for {
 		conn, err := listener.AcceptTCP()
 		if err != nil {
@@ -301,12 +301,12 @@ func (t *NetTransport) acceptLoop(listener *net.TCPListener) {
 				return
 			}
 			t.log.Write(logs.AcceptFailed, err)
-			if !pause.Wait(t.running) {
+			if !backoff.Wait(t.running) {
 				return
 			}
 			continue
 		}
-		pause.Reset()
+		backoff.Reset()
 		if !t.deliverStream(conn) {
 			return
 		}
@@ -436,7 +436,7 @@ const (
 func (t *NetTransport) receiveLoop(conn *sockets.UDP) {
 	buf := make([]byte, datagramMax)
 	var own udpPacket // used again for each packet, because the handler does not keep it
-	var pause wait.Backoff
+	var backoff wait.Backoff
 	for {
 		n, from, err := conn.ReadFromUDPAddrPort(buf)
 		received := time.Now()
@@ -447,12 +447,12 @@ func (t *NetTransport) receiveLoop(conn *sockets.UDP) {
 			// The socket still works: some systems report here that a packet sent earlier
 			// could not be delivered.
 			t.log.Write(logs.ReceiveFailed, err)
-			if !pause.Wait(t.running) {
+			if !backoff.Wait(t.running) {
 				return
 			}
 			continue
 		}
-		pause.Reset()
+		backoff.Reset()
 		if n == 0 {
 			t.log.Write(logs.EmptyPacket, from)
 			continue

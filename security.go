@@ -83,8 +83,8 @@ func (r *Readiness) MayRemove(id KeyID) bool {
 
 // Readiness pings each member up to readinessTries times under each key.
 const (
-	readinessTries = 3
-	readinessPause = time.Second / 200
+	readinessTries   = 3
+	readinessPingGap = time.Second / 200
 )
 
 // Readiness finds out which encryption keys the members have and use. (For a readiness probe, see [github.com/swimguard/memberlist/seeds.Ready].) It pings
@@ -196,7 +196,7 @@ func (m *Memberlist) pingUnderKeys(ctx context.Context, members []*swim.Node, ke
 				indexes = append(indexes, i)
 			}
 		}
-		ends, err := m.driver.MeasureAll(ctx, pings, readinessPause)
+		ends, err := m.driver.MeasureAll(ctx, pings, readinessPingGap)
 		if err != nil {
 			return nil, err
 		}

@@ -9,7 +9,7 @@ import "time"
 //	a peer's outbox is a window fuller   fullPause    230 KB a second
 //	a peer's Receive is far behind       fullPause
 //	a peer has not acknowledged lately   fullPause
-//	otherwise                            quickPause   1 MB a second
+//	otherwise                            quickInterval   1 MB a second
 //
 // No pace is slower, so no member can push the others below 200 packets a second. The outbox of a
 // member that forwards less overflows, and its peers get the messages from other members.
@@ -22,8 +22,8 @@ import "time"
 const (
 	window = 64 << 10
 
-	quickFor         = 100 * time.Millisecond // after the acknowledged digest was sent
-	quickDigestPause = quickFor / 3
+	quickFor            = 100 * time.Millisecond // after the acknowledged digest was sent
+	quickDigestInterval = quickFor / 3
 
 	// Receive is far behind from longBacklog messages on. The rest of the backlog must take what is
 	// in the members' outboxes by then. The limit counts messages, which leaves more room for short
@@ -40,14 +40,14 @@ const (
 )
 
 const (
-	quickPause = time.Millisecond
-	fullPause  = 5 * time.Millisecond
+	quickInterval = time.Millisecond
+	fullPause     = 5 * time.Millisecond
 )
 
 // pause returns the time between two full packets.
 func (p pace) pause() time.Duration {
 	if p == quickPace {
-		return quickPause
+		return quickInterval
 	}
 	return fullPause
 }
@@ -68,7 +68,7 @@ func (c *core) setPace(now time.Time) {
 	for _, p := range c.peers {
 		isFuller := p.queued > uint64(o.waiting.all)+window
 		isQuick = isQuick && !isFuller && now.Sub(p.confirmed) < quickFor
-		mayAsk := p.hasPackage && p.unanswered == 0 && now.Sub(p.sent) >= quickDigestPause
+		mayAsk := p.hasPackage && p.unanswered == 0 && now.Sub(p.sent) >= quickDigestInterval
 		if isBusy && mayAsk && c.isBehind(p) {
 			c.sendDigest(now, p, false)
 		}

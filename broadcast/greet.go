@@ -9,8 +9,8 @@ import (
 // Every sender greets a member that has joined, and all at the same moment. No greeting can stand
 // for that of another sender, so only its copies wait.
 const (
-	greetingCopies = 4
-	greetingPause  = 2 * time.Second
+	greetingCopies   = 4
+	greetingInterval = 2 * time.Second
 )
 
 // greeting has the copies of a mark that are still to go to one member.
@@ -38,7 +38,7 @@ func (c *core) sendGreeting(now time.Time, g greeting) {
 	packet, _ := pack(now, []*record{g.mark}, c.room)
 	c.emit(g.to, false, packet)
 	g.copies--
-	g.due = now.Add(greetingPause)
+	g.due = now.Add(greetingInterval)
 	if g.copies > 0 {
 		c.greetings = append(c.greetings, g)
 	}

@@ -57,7 +57,7 @@ const (
 	offerCopies  = 3
 	recentLosses = 9
 
-	// Each tick has a round. After quickRounds without a claim, there is one in each idlePause.
+	// Each tick has a round. After quickRounds without a claim, there is one in each idleInterval.
 	quickRounds = int(repairTime / tickPause)
 )
 
@@ -126,8 +126,8 @@ func (c *core) expectsClaim() bool {
 
 func (c *core) sendOffers(now time.Time) {
 	o := &c.offers
-	isPausing := o.unclaimed >= quickRounds && now.Sub(o.sent) < idlePause
-	if isPausing || !c.hasOffer(now) {
+	isBackingOff := o.unclaimed >= quickRounds && now.Sub(o.sent) < idleInterval
+	if isBackingOff || !c.hasOffer(now) {
 		return
 	}
 	o.sent = now
@@ -157,7 +157,7 @@ func (c *core) sendOffer(now time.Time, to *memberlist.Node, n int) {
 func (c *core) handleOffer(now time.Time, offer *control) {
 	to := cmp.Or(c.roster.find(now, offer.name), c.lost.find(offer.name))
 	isOurs := to != nil && c.lost.cluster.Intersects(offer.cluster)
-	if !isOurs || !c.acks.Take(now, offerCopies*answerPause, answerBurst*answerPause) {
+	if !isOurs || !c.acks.Take(now, offerCopies*answerInterval, answerBurst*answerInterval) {
 		c.stats.NotAnswered++
 		return
 	}

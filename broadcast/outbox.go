@@ -86,11 +86,11 @@ func (o *outbox) take(now time.Time, room int) []byte {
 	}
 	clear(o.records[:n])
 	o.records, o.costs = o.records[n:], o.costs[n:]
-	pause := o.pace.pause()
+	interval := o.pace.pause()
 	if now.Sub(o.slot) > fullPause {
-		pause = fullPause
+		interval = fullPause
 	}
-	o.slot = swim.MaxTime(o.slot, now.Add(-maxOverdue*fullPause)).Add(pause)
+	o.slot = swim.MaxTime(o.slot, now.Add(-maxOverdue*fullPause)).Add(interval)
 	if o.slot.After(now) {
 		o.slot = now
 	}

@@ -22,10 +22,10 @@ const (
 	// sender over TCP, and the rest get the message from these.
 	senderDials = 8
 
-	// An answer has maxAnswer packets. All answers together have one in each answerPause, or answerBurst at once.
-	maxAnswer   = 32
-	answerPause = 2 * time.Millisecond
-	answerBurst = 256
+	// An answer has maxAnswer packets. All answers together have one in each answerInterval, or answerBurst at once.
+	maxAnswer      = 32
+	answerInterval = 2 * time.Millisecond
+	answerBurst    = 256
 )
 
 // source is where a request goes.
@@ -81,7 +81,7 @@ func (s *series) overdue(now time.Time) (spans []span) {
 // handleRequest answers at the address in the member list, so a forged request cannot aim at another host.
 func (c *core) handleRequest(now time.Time, request *control) {
 	to := c.roster.find(now, request.name)
-	if to == nil || !c.answers.Allows(now, answerBurst*answerPause) {
+	if to == nil || !c.answers.Allows(now, answerBurst*answerInterval) {
 		c.stats.NotAnswered++
 		return
 	}
@@ -89,7 +89,7 @@ func (c *core) handleRequest(now time.Time, request *control) {
 	if len(packets) == 0 {
 		return
 	}
-	c.answers.Spend(time.Duration(len(packets)) * answerPause)
+	c.answers.Spend(time.Duration(len(packets)) * answerInterval)
 	if request.overTCP {
 		for i := 1; i < len(packets); i++ {
 			packets[i] = packets[i][len(magic):]

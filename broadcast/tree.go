@@ -19,9 +19,9 @@ type tree struct {
 const (
 	children = 4
 
-	// The messages of one sender leave together every treePause, and after a quiet time for treeBurst senders at once.
-	treePause = 10 * time.Millisecond
-	treeBurst = 32
+	// The messages of one sender leave together every treeInterval, and after a quiet time for treeBurst senders at once.
+	treeInterval = 10 * time.Millisecond
+	treeBurst    = 32
 
 	// maxWaiting is small, because at a higher rate the batches are full, and leave as quickly.
 	maxWaiting = 32
@@ -76,13 +76,13 @@ func (t *tree) take(self sender) (records []*record) {
 }
 
 func (c *core) sendAlongTree(now time.Time) {
-	for len(c.tree.waiting) > 0 && c.tree.limiter.Allows(now, treeBurst*treePause) {
+	for len(c.tree.waiting) > 0 && c.tree.limiter.Allows(now, treeBurst*treeInterval) {
 		records := c.tree.take(c.own.sender)
 		nodes := c.roster.listed.childrenOf(c.own.name, records[0].name)
 		if len(nodes) == 0 {
 			continue
 		}
-		c.tree.limiter.Spend(treePause)
+		c.tree.limiter.Spend(treeInterval)
 		packet, n := pack(now, records, c.room)
 		if n < len(records) && records[0].sender == c.own.sender {
 			c.outbox.expedite()

@@ -122,7 +122,7 @@ func (m *Map) Handle(now time.Time, r Request, got []byte) {
 	s.asking = false
 	answer, err := probelog.DecodeAnswer(r.kind, got)
 	if err != nil {
-		s.next = now.Add(min(requestPause<<min(s.failures, retryDoublings), max(m.period(), longestRetry)))
+		s.next = now.Add(min(requestInterval<<min(s.failures, retryDoublings), max(m.period(), longestRetry)))
 		s.failures++
 		if s.failures == 1 {
 			s.failingSince = now
@@ -131,7 +131,7 @@ func (m *Map) Handle(now time.Time, r Request, got []byte) {
 	}
 	s.requests++
 	if s.requests >= quickRequests {
-		s.next = now.Add(requestPause)
+		s.next = now.Add(requestInterval)
 	}
 	s.failures = 0
 	s.health = answer.Health

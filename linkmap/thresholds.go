@@ -56,8 +56,8 @@ const (
 
 	// A member answers four requests at once, and then one a second. The map leaves one of the four
 	// to others.
-	quickRequests = 3
-	requestPause  = time.Second
+	quickRequests   = 3
+	requestInterval = time.Second
 
 	// After a request without an answer, the pause doubles up to retryDoublings times. It ends at
 	// longestRetry or a period, whichever is longer.

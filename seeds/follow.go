@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// Follow asks its source after shortPause while the node is alone or addresses wait for their first attempt.
+	// Follow asks its source after shortInterval while the node is alone or addresses wait for their first attempt.
 	// Otherwise it waits for usualPause and up to half of that again: with an attempt that is 30 s at most.
-	shortPause = 2 * time.Second
-	usualPause = 13 * time.Second
+	shortInterval = 2 * time.Second
+	usualPause    = 13 * time.Second
 
 	// The pauses grow by their length with each crowd of host names, because each needs a look-up.
 	crowd = 32
@@ -77,11 +77,11 @@ func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, opt
 	f.readiness.Wanted = f.ready != nil
 	for {
 		began := time.Now()
-		pause, err := f.round(ctx)
+		interval, err := f.round(ctx)
 		if err != nil {
 			return err
 		}
-		if !wait.Sleep(ctx, max(shortPause, pause-time.Since(began))) {
+		if !wait.Sleep(ctx, max(shortInterval, interval-time.Since(began))) {
 			return context.Cause(ctx)
 		}
 	}
@@ -123,7 +123,7 @@ func newFollower(list *memberlist.Memberlist, source Source) *follower {
 }
 
 // round asks the source, joins some addresses, and returns the time from its beginning to the next round.
-func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
+func (f *follower) round(ctx context.Context) (interval time.Duration, err error) {
 	listed, failure := f.ask(ctx)
 	if failure != nil && ctx.Err() == nil {
 		f.report(failure)
@@ -161,11 +161,11 @@ func (f *follower) round(ctx context.Context) (pause time.Duration, err error) {
 	if err := f.joinAnswered(ctx, <-answered); err != nil {
 		return 0, err
 	}
-	pause = usualPause + rand.N(usualPause/2)
+	interval = usualPause + rand.N(usualPause/2)
 	if untried || f.list.NumMembers() <= 1 {
-		pause = shortPause
+		interval = shortInterval
 	}
-	return pause * time.Duration(f.slowdown()), nil
+	return interval * time.Duration(f.slowdown()), nil
 }
 
 // joinAll joins the addresses, if there are any, and reports a failure.
@@ -245,7 +245,7 @@ func (f *follower) remember(isMember map[string]bool) {
 
 // due returns the addresses that are worth an attempt, those first that have waited longest.
 func (f *follower) due(isMember map[string]bool) []string {
-	const minGap = usualPause - shortPause // a round may be quicker than the last
+	const minGap = usualPause - shortInterval // a round may be quicker than the last
 	due := slices.DeleteFunc(slices.Collect(maps.Keys(isMember)), func(address string) bool {
 		return isMember[address] || time.Since(f.known[address]) < minGap
 	})

@@ -72,8 +72,8 @@ func (s *Serf) snapshotLoop() {
 // write, the pauses between its looks at the file double up to longest.
 func keepFlushed(file *snapshot.File, longest time.Duration, stop <-chan struct{}, log *logs.Logger, metrics *meter.Meter, clocks func() message.Times) {
 	began := time.Now()
-	pause := flushInterval
-	due := time.After(pause)
+	interval := flushInterval
+	due := time.After(interval)
 	changed := file.Changed()
 	for last := false; !last; {
 		flushed := make(chan struct{})
@@ -90,11 +90,11 @@ func keepFlushed(file *snapshot.File, longest time.Duration, stop <-chan struct{
 		began = time.Now()
 		file.SetClocks(clocks())
 		written, err := file.Flush()
-		pause = min(2*pause, longest)
+		interval = min(2*interval, longest)
 		if err != nil || written != snapshot.Nothing {
-			pause = flushInterval
+			interval = flushInterval
 		}
-		due = time.After(pause - time.Since(began))
+		due = time.After(interval - time.Since(began))
 		changed = file.Changed()
 		switch {
 		case err != nil:

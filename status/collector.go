@@ -102,14 +102,14 @@ func (s *Server) judgeLocked(now time.Time, force bool) {
 		interval, _ := time.ParseDuration(s.settingsOf(s.ctx, s.self)["ProbeInterval"])
 		c.links, force = linkmap.New(now, linkmap.Options{Self: s.self, Interval: interval, Rate: s.o.MapRate}), true
 	}
-	pause := min(max(time.Duration(c.members)*4*time.Millisecond, time.Second), 15*time.Second)
+	interval := min(max(time.Duration(c.members)*4*time.Millisecond, time.Second), 15*time.Second)
 	s.members.mu.Lock()
 	version := s.members.version
 	s.members.mu.Unlock()
 	if version != c.version {
-		pause /= 4
+		interval /= 4
 	}
-	if !force && now.Sub(c.judged) < pause {
+	if !force && now.Sub(c.judged) < interval {
 		return
 	}
 	members := s.mapMembers()

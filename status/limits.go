@@ -57,12 +57,12 @@ type throttle struct {
 
 // orWait lets one request begin every two seconds, after a burst of four.
 func (p *throttle) orWait(f httpapi.Func) httpapi.Func {
-	const pause, burst = 2 * time.Second, 4
+	const interval, burst = 2 * time.Second, 4
 	return p.turn.orWait(func(r *http.Request) (any, error) {
 		if !wait.Sleep(r.Context(), time.Until(p.limiter.Next())) {
 			return nil, r.Context().Err()
 		}
-		p.limiter.Take(time.Now(), pause, (burst-1)*pause) // always allowed after the sleep
+		p.limiter.Take(time.Now(), interval, (burst-1)*interval) // always allowed after the sleep
 		return f(r)
 	})
 }

@@ -24,18 +24,18 @@ var (
 
 // acceptLoop ends when Shutdown closes the Listener.
 func (t *Transport) acceptLoop() {
-	var pause wait.Backoff
+	var backoff wait.Backoff
 	for {
 		nc, err := t.conf.Listener.Accept()
 		switch {
 		case err == nil:
-			pause.Reset()
+			backoff.Reset()
 			t.start(nc)
 		case t.hub.Running.Err() != nil || errors.Is(err, net.ErrClosed):
 			return
 		default:
 			t.hub.Log().Write(logs.AcceptFailed, err)
-			pause.Wait(t.hub.Running)
+			backoff.Wait(t.hub.Running)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func (l *link) eventLoop() {
 func (l *link) peerLoop() {
 	for l.driver.sleep(l.driver.toFindPeers, nil) {
 		lease := l.findPeers()
-		l.driver.sleep(nil, time.After(core.PeerPause(lease)))
+		l.driver.sleep(nil, time.After(core.MinPeerInterval(lease)))
 		l.driver.sleep(l.changed, time.After(core.PeerPollInterval(lease)))
 	}
 }

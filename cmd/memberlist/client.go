@@ -201,7 +201,7 @@ func call[T any](c *client, request string, body any) (answer T, err error) {
 
 // follow passes the values of a stream to the callback each, until it returns false or ctx ends. pause is the longest
 // time between two lines of a working agent. -timeout limits the wait for the stream, and any silence beyond pause.
-func follow[T any](ctx context.Context, c *client, request string, body any, pause time.Duration, each func(T) bool) error {
+func follow[T any](ctx context.Context, c *client, request string, body any, maxGap time.Duration, each func(T) bool) error {
 	stream, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	timer := time.AfterFunc(c.timeout, func() { cancel(errTimeout) })
@@ -213,7 +213,7 @@ func follow[T any](ctx context.Context, c *client, request string, body any, pau
 	defer answer.Close()
 	lines := bufio.NewScanner(answer)
 	scan := func() bool {
-		timer.Reset(pause + c.timeout)
+		timer.Reset(maxGap + c.timeout)
 		defer timer.Stop() // the timer must not run during the callback, which may wait for the reader of the output
 		return lines.Scan()
 	}

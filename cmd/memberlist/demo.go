@@ -16,8 +16,8 @@ import (
 var demoNames = []string{"alder", "birch", "cedar", "elm", "fir", "holly", "larch", "maple"}
 
 const (
-	// demoPause is the time to read a step before the next begins.
-	demoPause = 1500 * time.Millisecond
+	// demoStepDelay is the time to read a step before the next begins.
+	demoStepDelay = 1500 * time.Millisecond
 
 	// demoTimeout is how long a step may take that needs a few rounds of gossip.
 	demoTimeout = 5 * time.Second
@@ -29,7 +29,7 @@ const (
 
 // demoOptions are the parts of the demo that tests replace.
 type demoOptions struct {
-	pause      time.Duration
+	stepDelay  time.Duration
 	config     func(name string, logs io.Writer) *memberlist.Config
 	startChild func(seed string, logs io.Writer) (kill func(), err error)
 }
@@ -43,8 +43,8 @@ exit status is 0 only if all of it happened. Takes about 15 seconds and touches
 nothing outside 127.0.0.1.`,
 	define: func(fs *flag.FlagSet) action {
 		o := demoOptions{config: demoConfig, startChild: startChild}
-		option.Time(fs, &o.pause, "every", demoPause, 0, time.Minute, "`time` between two steps")
-		option.Time(fs, &o.pause, "pause", demoPause, -option.Longest, option.Longest, "`time` between two steps; deprecated: use -every")
+		option.Time(fs, &o.stepDelay, "every", demoStepDelay, 0, time.Minute, "`time` between two steps")
+		option.Time(fs, &o.stepDelay, "pause", demoStepDelay, -option.Longest, option.Longest, "`time` between two steps; deprecated: use -every")
 		verbose := fs.Bool("v", false, "print the members' own logs too, on standard error")
 		page := fs.Bool("page", false, "run 24 members in four racks until Ctrl-C, and serve their status page,\nwith faults to switch on and off")
 		address := fs.String("http", "127.0.0.1:0", "serve that page on this `ip:port`; port 0 takes any free one")
@@ -114,7 +114,7 @@ func (d *demo) run() error {
 			return errDemo
 		}
 		if i < len(demoSteps)-1 {
-			time.Sleep(d.pause)
+			time.Sleep(d.stepDelay)
 		}
 	}
 	d.tell.line("\nAll %d steps happened as they should, in %s.", len(demoSteps), human.Duration(time.Since(d.tell.start)))

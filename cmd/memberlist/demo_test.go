@@ -44,7 +44,7 @@ func runDemoOn(t *testing.T, title string, meddle func(*memberlisttest.Network),
 			}, nil
 		}
 		d := &demo{
-			demoOptions: demoOptions{pause: time.Second, config: config, startChild: startChild},
+			demoOptions: demoOptions{stepDelay: time.Second, config: config, startChild: startChild},
 			logs:        io.Discard,
 			tell:        narrator{w: &meddler{&out, title, func() { meddle(network) }}, start: time.Now()},
 		}

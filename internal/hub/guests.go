@@ -19,10 +19,10 @@ const (
 	// a host with no more than that.
 	connsPerMember = 8
 
-	// A host from which no packets come may begin a handshake every handshakePause, and
+	// A host from which no packets come may begin a handshake every handshakeInterval, and
 	// handshakeBurst at once. So a non-member's host takes about 2 % of a processor, and ten times as much with P-521.
-	handshakePause = 50 * time.Millisecond
-	handshakeBurst = 256
+	handshakeInterval = 50 * time.Millisecond
+	handshakeBurst    = 256
 
 	// maxLimitedHosts bounds the hosts whose pace is remembered.
 	maxLimitedHosts = 4096
@@ -51,7 +51,7 @@ func (all *inboundConns) allows(host netip.Addr) bool {
 		clear(all.limiters)
 	}
 	limiter := all.limiters[host]
-	ok := limiter.Take(time.Now(), handshakePause, handshakeBurst*handshakePause)
+	ok := limiter.Take(time.Now(), handshakeInterval, handshakeBurst*handshakeInterval)
 	all.limiters[host] = limiter
 	return ok
 }

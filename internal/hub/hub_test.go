@@ -48,7 +48,7 @@ func TestQueuesAndLinksAreBounded(t *testing.T) {
 			t.Errorf("%d links", n)
 		}
 		h.links.mu.Unlock()
-		time.Sleep(HandshakeTimeout + redialPause)
+		time.Sleep(HandshakeTimeout + redialDelay)
 		synctest.Wait()
 		if len(h.links.byAddress) > 0 || h.links.queued > 0 {
 			t.Errorf("%d links and %d bytes are left", len(h.links.byAddress), h.links.queued)

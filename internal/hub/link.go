@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// redialPause is the time between a failed dial and the next one to the same address.
-	redialPause = time.Second
+	// redialDelay is the time between a failed dial and the next one to the same address.
+	redialDelay = time.Second
 
 	// receiptTimeout ends a connection whose other end does not confirm packets. TCP would try for
 	// a quarter of an hour, with pauses of up to two minutes. 3 s is below the shortest default suspicion on a LAN (4 s).
@@ -77,7 +77,7 @@ func (l *link) run() {
 	close(l.dialed)
 	if err != nil {
 		if !retired {
-			wait.Sleep(l.ctx, redialPause)
+			wait.Sleep(l.ctx, redialDelay)
 		}
 		return
 	}

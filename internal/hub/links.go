@@ -34,7 +34,7 @@ type links struct {
 	queued    int            // bytes
 }
 
-// Write queues a packet, and never blocks. For redialPause after a failed dial it returns that error.
+// Write queues a packet, and never blocks. For redialDelay after a failed dial it returns that error.
 func (h *Hub) Write(b []byte, to memberlist.Address) (time.Time, error) {
 	if len(b) > math.MaxUint16 {
 		return time.Time{}, fmt.Errorf("%w: %d bytes, at most %d", memberlist.ErrMessageTooLarge, len(b), math.MaxUint16)
@@ -66,7 +66,7 @@ func (h *Hub) Write(b []byte, to memberlist.Address) (time.Time, error) {
 func (h *Hub) Borrow(ctx context.Context, to memberlist.Address) (conn net.Conn, release func(), err error) {
 	h.links.mu.Lock()
 	l, err := h.linkTo(to)
-	if l != nil && err != nil { // a stream does not wait for the end of redialPause
+	if l != nil && err != nil { // a stream does not wait for the end of redialDelay
 		h.links.retire(l)
 		l, err = h.linkTo(to)
 	}

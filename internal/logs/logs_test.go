@@ -169,7 +169,7 @@ func TestEachKindOfLineIsRationed(t *testing.T) {
 		if n := count(AckLate, 1); n != 1 {
 			t.Error("another kind of line is rationed too")
 		}
-		time.Sleep(Pause)
+		time.Sleep(Interval)
 		if n := count(StreamOpened, 2); n != 1 {
 			t.Errorf("%d lines after a pause", n)
 		}

@@ -14,8 +14,8 @@ import (
 
 const (
 	// The log writes Burst lines of one kind and topic at once, and then one in each Pause: three a minute.
-	Burst = 20
-	Pause = 20 * time.Second
+	Burst    = 20
+	Interval = 20 * time.Second
 
 	// It writes Line.atOnce lines of one kind about the same member or host at once, and then one in
 	// each Repeat, unless the line says otherwise. A summary of the suppressed lines comes as often.
@@ -91,7 +91,7 @@ func (r *ration) allow(now time.Time, line *Line, values []any) bool {
 		}
 		return false
 	}
-	if !q.limiter(topic).Take(now, Pause, (Burst-1)*Pause) {
+	if !q.limiter(topic).Take(now, Interval, (Burst-1)*Interval) {
 		q.suppressed++
 		return false
 	}

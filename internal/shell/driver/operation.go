@@ -83,7 +83,7 @@ func (d *Driver) Measure(ctx context.Context, ping Operation) (swim.Completion, 
 }
 
 // MeasureAll sends the pings with a pause between them, and waits until each is answered or has timed out.
-func (d *Driver) MeasureAll(ctx context.Context, pings []Operation, pause time.Duration) ([]swim.Completion, error) {
+func (d *Driver) MeasureAll(ctx context.Context, pings []Operation, gap time.Duration) ([]swim.Completion, error) {
 	ctx, cancel := d.life.Bind(ctx)
 	defer cancel()
 	ends := make([]swim.Completion, len(pings))
@@ -91,7 +91,7 @@ func (d *Driver) MeasureAll(ctx context.Context, pings []Operation, pause time.D
 	var waits sync.WaitGroup
 	began := time.Now()
 	for i, ping := range pings {
-		if !wait.Sleep(ctx, time.Until(began.Add(time.Duration(i)*pause))) {
+		if !wait.Sleep(ctx, time.Until(began.Add(time.Duration(i)*gap))) {
 			errs[i] = context.Cause(ctx)
 			break
 		}

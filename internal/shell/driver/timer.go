@@ -107,10 +107,10 @@ func (c *clock) now() time.Time { return c.base.Add(time.Since(c.base)) }
 // time too: an ack usually removes the next deadline, and resetting the timer costs less
 // than waking Run for nothing.
 type wakeup struct {
-	timer  wait.Timer
-	due    time.Time // when timer fires; zero for never
-	paused bool      // timer had not fired for restsAfter when it last did
-	rests  bool      // see wait.Timer
+	timer   wait.Timer
+	due     time.Time // when timer fires; zero for never
+	longGap bool      // timer had not fired for restsAfter when it last did
+	rests   bool      // see wait.Timer
 }
 
 // restsAfter is below the default GossipInterval. A deadline within a quarter of it is urgent, such as that of a refutation.
@@ -122,10 +122,10 @@ const lateAfter = time.Millisecond
 // fired says that the timer has fired now, and before that at last. The node rests after a pause. One short gap does not
 // end that unless the process is busy, because on an idle node each probe falls between two polls of the Delegate.
 func (a *wakeup) fired(last, now time.Time) {
-	paused := now.Sub(last) >= restsAfter
-	oneShortGap := a.paused && now.Sub(a.due) < lateAfter // in a busy process the timer is late
-	a.rests = paused || oneShortGap
-	a.paused = paused
+	longGap := now.Sub(last) >= restsAfter
+	oneShortGap := a.longGap && now.Sub(a.due) < lateAfter // in a busy process the timer is late
+	a.rests = longGap || oneShortGap
+	a.longGap = longGap
 	a.due = time.Time{} // the next step must set the timer
 }
 

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// signPause limits the rate of signatures, because each accusation causes one, and all members must check it.
-	signPause = 50 * time.Millisecond
-	signRetry = time.Second
+	// signInterval limits the rate of signatures, because each accusation causes one, and all members must check it.
+	signInterval = 50 * time.Millisecond
+	signRetry    = time.Second
 )
 
 // Wake says that a statement waits for its signature.
@@ -86,5 +86,5 @@ func (id *Identity) signNext() time.Duration {
 		return signRetry
 	}
 	id.driver.Step(func(s *core.Core, now time.Time) { s.Signed(now, statement) })
-	return signPause
+	return signInterval
 }

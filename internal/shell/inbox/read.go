@@ -18,24 +18,24 @@ import (
 //
 // The callback may be waiting for the reader, on a channel or a lock. So the wait has a limit, after which the
 // reader gets the change before it is published. Then no reader waits again until the queue of events is empty,
-// because each event of a burst would cost the same time. After two such waits within waitPause, no reader waits for
+// because each event of a burst would cost the same time. After two such waits within waitCooldown, no reader waits for
 // that long, because the program's callbacks and readers probably share a lock.
 //
 // With a negative Settings.MembersWait, every reader gets the published list at once.
 
 const (
 	// firstLimit is enough for a callback that dials the new member. After a callback has outlasted it, a shorter
-	// limit holds for waitPause. So a program whose callbacks wait for its readers stalls that long once in a minute at most.
+	// limit holds for waitCooldown. So a program whose callbacks wait for its readers stalls that long once in a minute at most.
 	firstLimit = time.Second
 
-	waitPause = time.Minute
+	waitCooldown = time.Minute
 )
 
 // expiredWaits remembers the waits that a callback has outlasted. events.mu guards it.
 type expiredWaits struct {
 	inBurst bool // there was one since the queue was last empty
 	last    time.Time
-	twice   bool // the one before it was less than waitPause earlier
+	twice   bool // the one before it was less than waitCooldown earlier
 }
 
 func (w *expiredWaits) record() {
@@ -46,7 +46,7 @@ func (w *expiredWaits) record() {
 
 func (w *expiredWaits) none() bool { return w.last.IsZero() }
 
-func (w *expiredWaits) recent() bool { return time.Since(w.last) < waitPause }
+func (w *expiredWaits) recent() bool { return time.Since(w.last) < waitCooldown }
 
 func (w *expiredWaits) likely() bool { return w.inBurst || (w.twice && w.recent()) }
 

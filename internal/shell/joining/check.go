@@ -26,8 +26,8 @@ const (
 	// checkGap separates two checks, so that a seed that answers makes most of them unnecessary.
 	checkGap = 50 * time.Millisecond
 
-	// recheckPause follows a failed check of a node that is alone.
-	recheckPause = 2 * time.Second
+	// recheckDelay follows a failed check of a node that is alone.
+	recheckDelay = 2 * time.Second
 
 	// maxChecks bounds the sockets: with the exchanges of a Join, there are 64.
 	maxChecks = 64 - joinParallel
@@ -146,13 +146,13 @@ func (c *seedChecks) start(to swim.Endpoint) {
 		return
 	}
 	c.seen[to.Addr] = true
-	pause := max(0, time.Until(c.next))
-	c.next = time.Now().Add(pause + checkGap)
-	c.running.Go(func() { c.check(to, pause) })
+	delay := max(0, time.Until(c.next))
+	c.next = time.Now().Add(delay + checkGap)
+	c.running.Go(func() { c.check(to, delay) })
 }
 
-func (c *seedChecks) check(to swim.Endpoint, pause time.Duration) {
-	for wait.Sleep(c.ctx, pause) && !c.joiner.hasMemberAt(to.Addr) {
+func (c *seedChecks) check(to swim.Endpoint, delay time.Duration) {
+	for wait.Sleep(c.ctx, delay) && !c.joiner.hasMemberAt(to.Addr) {
 		if _, err := c.joiner.pushPull.ReadTable(c.ctx, to); err == nil {
 			select {
 			case c.answered <- to:
@@ -163,7 +163,7 @@ func (c *seedChecks) check(to swim.Endpoint, pause time.Duration) {
 		if !c.joiner.inbox.Alone() {
 			return
 		}
-		pause = recheckPause
+		delay = recheckDelay
 	}
 }
 

@@ -36,8 +36,8 @@ const (
 	maxHeld      = 256
 	maxHeldBytes = 1 << 20
 
-	// challengePause is the least time between two challenges to one address about one session.
-	challengePause = 200 * time.Millisecond
+	// challengeInterval is the least time between two challenges to one address about one session.
+	challengeInterval = 200 * time.Millisecond
 )
 
 // replayGuard is the state of a Reader for version 2. It is made for the first such packet.
@@ -149,7 +149,7 @@ func (r *Reader) hold(body []byte, sender swim.Endpoint) {
 		p.source = net.UDPAddrFromAddrPort(udp.AddrPort()) // a NetTransport uses the address again
 	}
 	if !slices.ContainsFunc(g.held, func(h heldPacket) bool {
-		return h.challenged == sender && h.Header.Session() == p.Header.Session() && p.since.Sub(h.since) < challengePause
+		return h.challenged == sender && h.Header.Session() == p.Header.Session() && p.since.Sub(h.since) < challengeInterval
 	}) {
 		p.challenged = sender
 		r.driver.Step(func(s *core.Core, _ time.Time) { s.Challenge(sender) })

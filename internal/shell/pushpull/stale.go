@@ -16,11 +16,11 @@ const confirmShare = 4
 // confirmMembers precedes the answer to such a node: see core.Core.PingStale.
 func (e *Exchanger) confirmMembers() {
 	began := time.Now()
-	for pause := time.Millisecond; ; pause *= 2 {
+	for delay := time.Millisecond; ; delay *= 2 {
 		var timeout time.Duration
 		e.driver.Step(func(s *core.Core, now time.Time) { timeout = s.PingStale(now) })
 		left := min(timeout, e.streams.Timeout()/confirmShare) - time.Since(began)
-		if left <= 0 || !wait.Sleep(e.life.Context(), min(pause, left)) {
+		if left <= 0 || !wait.Sleep(e.life.Context(), min(delay, left)) {
 			return
 		}
 	}

@@ -38,9 +38,9 @@ type hosts struct {
 
 	read rate.Window // entries of the table that were read in this second
 
-	// No non-member's table is read before askAgain, which is askPause after the last one.
-	askAgain time.Time
-	askPause time.Duration
+	// No non-member's table is read before askAgain, which is askInterval after the last one.
+	askAgain    time.Time
+	askInterval time.Duration
 }
 
 // maxHostReads bounds the entries that a node reads in a second to find hosts, because
@@ -156,13 +156,13 @@ func (g *Gate) MayReadNonMember(now time.Time) bool {
 func (g *Gate) ReadsNonMember(now time.Time) {
 	h := &g.hosts
 	if now.Sub(h.askAgain) >= g.p.PushPullInterval {
-		h.askPause = 0
+		h.askInterval = 0
 	}
-	h.askPause = min(max(2*h.askPause, firstAskPause), g.p.PushPullInterval)
-	h.askAgain = now.Add(h.askPause)
+	h.askInterval = min(max(2*h.askInterval, firstAskInterval), g.p.PushPullInterval)
+	h.askAgain = now.Add(h.askInterval)
 }
 
-// firstAskPause is the time between the first two tables of non-members that a node reads. Each further
+// firstAskInterval is the time between the first two tables of non-members that a node reads. Each further
 // pause is twice as long, up to PushPullInterval, so non-members can cause only a few. After a
 // PushPullInterval without such updates the pauses are short again.
-const firstAskPause = 100 * time.Millisecond
+const firstAskInterval = 100 * time.Millisecond

@@ -33,11 +33,11 @@ func (r *conflictCheck) handleClaim(c *Core, now time.Time, a *wire.Alive, port 
 	if id := c.p.Identity; id.Require && id.Authority && c.credentialOf(a.Vsn).until == 0 {
 		return // no member would list that node
 	}
-	pause := c.p.ProbeTimeout
+	interval := c.p.ProbeTimeout
 	if r.answered {
-		pause = conflictPause
+		interval = conflictInterval
 	}
-	if r.node != nil && now.Sub(r.pinged) < pause {
+	if r.node != nil && now.Sub(r.pinged) < interval {
 		return
 	}
 	claimed := cloneAlive(a, port)

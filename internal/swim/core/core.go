@@ -223,7 +223,7 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 		c.timers.Set(now, &c.rounds[roundProbe], now.Add(first))
 	}
 	if c.p.PushPullInterval > 0 {
-		c.timers.Set(now, &c.rounds[roundPushPull], now.Add(swim.RandomUpTo(c.rng, c.p.PushPullInterval)+c.reconcile.Pause()))
+		c.timers.Set(now, &c.rounds[roundPushPull], now.Add(swim.RandomUpTo(c.rng, c.p.PushPullInterval)+c.reconcile.Interval()))
 	}
 }
 

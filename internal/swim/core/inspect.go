@@ -89,7 +89,7 @@ func (c *Core) Know(now time.Time, members []*swim.Record) {
 // SpreadPushPulls moves the next round to a random moment, as in a cluster that has run for long.
 func (c *Core) SpreadPushPulls(now time.Time) {
 	if c.rounds[roundPushPull].Scheduled() {
-		c.pushPullAt(now, now.Add(swim.RandomUpTo(c.rng, c.reconcile.Pause())))
+		c.pushPullAt(now, now.Add(swim.RandomUpTo(c.rng, c.reconcile.Interval())))
 	}
 }
 

@@ -40,9 +40,9 @@ const (
 	maxClaims = 256
 	claimTTL  = 2 * time.Minute
 
-	// conflictPause is how long further claims are ignored after the owner has answered, unless
+	// conflictInterval is how long further claims are ignored after the owner has answered, unless
 	// the owner is suspect or leaves.
-	conflictPause = 30 * time.Second
+	conflictInterval = 30 * time.Second
 )
 
 // claim is the newest claim to the name of a member that is alive or suspect, or dead while
@@ -77,7 +77,7 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 	case !m.Gone():
 		mayBeGone := m.State() == swim.Suspect || detailsOf(m).leaveCheck != nil
 		first := c.claims.of(m) == nil
-		if (mayBeGone || now.Sub(historyOf(m).answered) >= conflictPause) && c.rememberClaim(now, m, a, port) != nil {
+		if (mayBeGone || now.Sub(historyOf(m).answered) >= conflictInterval) && c.rememberClaim(now, m, a, port) != nil {
 			c.checkOwner(now, m, a, port, first)
 		}
 	case a.Incarnation > m.Incarnation():
@@ -249,7 +249,7 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	h.oldAddressCheck = f
 	h.answered = time.Time{}
 	h.claimant = netip.AddrPort{}
-	c.timers.Set(now, &f.timer, now.Add(oldAddressPause))
+	c.timers.Set(now, &f.timer, now.Add(oldAddressDelay))
 }
 
 // replace makes a record m's, whatever incarnation and address m has had, and ends all claims to the name.

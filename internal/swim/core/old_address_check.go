@@ -27,8 +27,8 @@ type oldAddressCheck struct {
 
 const (
 	// A former owner is asked oldAddressRounds times whether it is back. The first pause is
-	// oldAddressPause, and each further one twice as long: after 5 s, 15 s, 35 s, ... 315 s.
-	oldAddressPause  = 5 * time.Second
+	// oldAddressDelay, and each further one twice as long: after 5 s, 15 s, 35 s, ... 315 s.
+	oldAddressDelay  = 5 * time.Second
 	oldAddressRounds = 6
 
 	// oldAddressCheckers is how many members, on average, ask it each time.
@@ -51,7 +51,7 @@ func (f *oldAddressCheck) onTimer(c *Core, now time.Time) {
 		return
 	}
 	f.asked++
-	c.timers.Set(now, &f.timer, now.Add(oldAddressPause<<f.asked))
+	c.timers.Set(now, &f.timer, now.Add(oldAddressDelay<<f.asked))
 	if !f.left && c.rng.IntN(max(1, c.table.Live())) < oldAddressCheckers {
 		f.send(c, now)
 	}

@@ -22,7 +22,7 @@ func (c *Core) pushPullRound(now time.Time) {
 	d, nodes := c.reconcile.Begin(now, lacksKeys)
 	targets := c.pushPullTargets(now, nodes)
 	if len(targets) == 0 {
-		c.pushPullAt(now, now.Add(c.reconcile.Pause()))
+		c.pushPullAt(now, now.Add(c.reconcile.Interval()))
 		return
 	}
 	// Dialed sets the timer again when all of these have ended. So rounds never overlap.

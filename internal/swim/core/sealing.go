@@ -40,9 +40,9 @@ func (c *Core) SealingFor(to swim.Endpoint) swim.Sealing {
 	return swim.SealNew
 }
 
-// tellSealingPause is the least time between two acks in version 1 that carry this node's record. The ping may be a
+// sealingHintInterval is the least time between two acks in version 1 that carry this node's record. The ping may be a
 // recording, and the record is much longer than the ping.
-const tellSealingPause = 100 * time.Millisecond
+const sealingHintInterval = 100 * time.Millisecond
 
 // HandleUnproven handles a ping or an ack that may be a recording, and returns where its sender can be
 // reached. A ping gets an ack, and changes nothing. An ack in version 2 counts if this node waits for
@@ -69,7 +69,7 @@ func (c *Core) HandleUnproven(now time.Time, m *swim.Message) (sender swim.Endpo
 	}
 	c.fx.Send(sender, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.Buf)).Sealing = m.Sealing
 	memberSealsOld := m.Sealing == swim.SealOld && member != nil
-	mayTellSelf := c.self != nil && !c.leaving && now.Sub(c.own.toldSealing) >= tellSealingPause
+	mayTellSelf := c.self != nil && !c.leaving && now.Sub(c.own.toldSealing) >= sealingHintInterval
 	if memberSealsOld && mayTellSelf {
 		c.own.toldSealing = now
 		c.attachOrSend(member, c.appendSelf(c.fx.Buf)) // the member may have missed FlagSeal2

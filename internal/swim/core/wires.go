@@ -28,12 +28,12 @@ const (
 	maxAccepted = 2 * swim.MaxWires
 
 	// After a wire has ended or could not be opened, the next attempt comes one ProbeInterval
-	// later. The pause doubles with each failure, up to maxWirePause intervals.
-	maxWirePause = 60
+	// later. The pause doubles with each failure, up to maxRedialDelay intervals.
+	maxRedialDelay = 60
 
 	// In a mass start, the neighbours change again and again. So a starved node opens a wire only to a member that has been
-	// its neighbour for starvedWirePause rounds. If all waited for their recovery, the wires would starve them anew.
-	starvedWirePause = 6
+	// its neighbour for starvedDialDelay rounds. If all waited for their recovery, the wires would starve them anew.
+	starvedDialDelay = 6
 
 	// maxPreemptiveRefutes is how often broken wires can make this node call out in one ProbeInterval.
 	maxPreemptiveRefutes = 2
@@ -55,8 +55,8 @@ type wireEnd struct {
 	accepted bool      // the member has opened the wire
 
 	// Of a wire that this node opens, in rounds of probes:
-	pause     int // after the last failure
-	pauseLeft int
+	delay     int // after the last failure
+	delayLeft int
 }
 
 // current reports whether the member is still where the wire leads.
@@ -134,14 +134,14 @@ func (c *Core) tendWires(now time.Time) {
 	for _, m := range wanted {
 		w := c.wires.find(func(w *wireEnd) bool { return w.member == m && !w.accepted })
 		if w == nil {
-			w = &wireEnd{member: m, at: m.Addr(), pauseLeft: starvedWirePause}
+			w = &wireEnd{member: m, at: m.Addr(), delayLeft: starvedDialDelay}
 			c.wires.ends = append(c.wires.ends, w)
 		}
-		if w.pause == 0 && !c.health.Starved() {
-			w.pauseLeft = 0
+		if w.delay == 0 && !c.health.Starved() {
+			w.delayLeft = 0
 		}
-		w.pauseLeft = max(0, w.pauseLeft-1)
-		if w.id == 0 && w.pauseLeft == 0 && missing == nil {
+		w.delayLeft = max(0, w.delayLeft-1)
+		if w.id == 0 && w.delayLeft == 0 && missing == nil {
 			missing = w
 		}
 	}
@@ -237,12 +237,12 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 	// was open.
 	established := !w.since.IsZero() && now.Sub(w.since) >= c.p.ShortestAckTimeout()
 	if established {
-		w.pause = 0
+		w.delay = 0
 	}
-	w.pause = min(max(1, 2*w.pause), maxWirePause)
+	w.delay = min(max(1, 2*w.delay), maxRedialDelay)
 	w.id = 0
 	w.since = time.Time{}
-	w.pauseLeft = w.pause
+	w.delayLeft = w.delay
 	c.wires.close(c.fx, func(other *wireEnd) bool { return other == w && w.accepted })
 	if how == swim.WireLapsed || !established || !w.current() {
 		return

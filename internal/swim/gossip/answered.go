@@ -27,10 +27,10 @@ const answeredLast = 32
 
 // MayAnswer reports whether an answer to m may carry gossip, and notes that it does. It may not if m has got
 // the newest update with an answer within pause. at is the present time, from any fixed moment on.
-func (q *Queue) MayAnswer(m *table.Member, at, pause time.Duration) bool {
+func (q *Queue) MayAnswer(m *table.Member, at, window time.Duration) bool {
 	a := &q.answered
 	newest := q.queue.Newest()
-	windowStart := at - pause
+	windowStart := at - window
 	n := len(a.last)
 	for i := 1; i <= n; i++ {
 		e := &a.last[(a.next-i+n)%n]

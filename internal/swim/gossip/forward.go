@@ -71,8 +71,8 @@ func (p *Pacer) ForwardPacket(now time.Time, i int, target *table.Member, rng *r
 	queue := &p.forwardQueues[i]
 	bytes := &p.backlog.ForwardBytes[i]
 	interval := p.params.GossipInterval
-	pause := now.Sub(queue.lastSent)
-	silent := pause >= silentTimeouts*p.params.ProbeTimeout
+	idle := now.Sub(queue.lastSent)
+	silent := idle >= silentTimeouts*p.params.ProbeTimeout
 	switch {
 	case queue.to != target:
 		*queue = forwardQueue{to: target, window: firstWindow, quickest: p.params.ProbeTimeout / 2}
@@ -84,7 +84,7 @@ func (p *Pacer) ForwardPacket(now time.Time, i int, target *table.Member, rng *r
 		queue.window = min(queue.window, 1)
 	}
 	full := *bytes >= p.params.PacketRoom
-	waitedEnough := *bytes > 0 && pause >= interval/2
+	waitedEnough := *bytes > 0 && idle >= interval/2
 	due := full || waitedEnough
 	if !due || queue.sent-queue.acked >= queue.window || !queue.limiter.Take(now, interval/time.Duration(queue.window), interval/ForwardTicks) {
 		return 0, false

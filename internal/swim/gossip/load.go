@@ -32,7 +32,7 @@ type load struct {
 
 const (
 	// Load begins when loadBegins intervals of the budget are used up, and Pacer.changes is as far ahead of the
-	// time. Fresh updates wait an eighth of an interval by then: see freshPause.
+	// time. Fresh updates wait an eighth of an interval by then: see freshGap.
 	loadBegins = freshBurst / 2
 
 	// Each change of a member adds changeWeight intervals to Pacer.changes, up to twice loadBegins. So load
@@ -43,12 +43,12 @@ const (
 	// can send what waits: 16 rounds hold six short records each of some 300 members.
 	loadBurst = Burst + 16
 
-	// Rounds follow one another after loadPausePercent percent of GossipInterval or more: 100 packets a second
-	// by default. See loadPause. Accusations and full packets do not wait for that. With them there are loadRounds per
+	// Rounds follow one another after loadGapPercent percent of GossipInterval or more: 100 packets a second
+	// by default. See loadGap. Accusations and full packets do not wait for that. With them there are loadRounds per
 	// interval at most, after a burst of Burst.
-	loadPausePercent = 15
-	pauseMembers     = 200 // among n members the pause is pauseMembers/n - 0.05 intervals
-	loadRounds       = 8
+	loadGapPercent = 15
+	gapMembers     = 200 // among n members the pause is gapMembers/n - 0.05 intervals
+	loadRounds     = 8
 
 	// CutTransmits is how often a join or a metadata change is sent, if Repaired: see CutLimit.
 	// With six transmissions and 5 % of the packets lost, none of 2,000 updates missed one of 1,000 members.
@@ -57,8 +57,8 @@ const (
 	// When more than ShedAbove updates wait, joins and metadata changes are dropped after half of their transmissions.
 	ShedAbove = 1000
 
-	// recountPause is the time between two counts of the members with FlagShort, which read the whole table.
-	recountPause = 10 * time.Second
+	// recountInterval is the time between two counts of the members with FlagShort, which read the whole table.
+	recountInterval = 10 * time.Second
 )
 
 // Loaded reports whether this node is under load.
@@ -104,10 +104,10 @@ func (p *Pacer) mayBeLoaded() bool {
 	return gossips && p.params.Has(swim.MechEagerGossip) && p.table.Len() > swim.FewMembers
 }
 
-// loadPause returns the time between two rounds of fresh joins and metadata changes. The more members there are, the more
+// loadGap returns the time between two rounds of fresh joins and metadata changes. The more members there are, the more
 // rounds an update takes to reach them all. So the pause is a whole interval up to 190 members, and shortest from 1,000 on.
-func (p *Pacer) loadPause() time.Duration {
-	percent := min(100, max(loadPausePercent, 100*pauseMembers/float64(max(1, p.table.Live()))-5))
+func (p *Pacer) loadGap() time.Duration {
+	percent := min(100, max(loadGapPercent, 100*gapMembers/float64(max(1, p.table.Live()))-5))
 	return time.Duration(float64(p.params.GossipInterval) * percent / 100)
 }
 
@@ -117,7 +117,7 @@ func (p *Pacer) CutLimit() int {
 }
 
 // RecountIsDue reports whether Repaired needs a call of Recounted first.
-func (p *Pacer) RecountIsDue(now time.Time) bool { return now.Sub(p.load.counted) >= recountPause }
+func (p *Pacer) RecountIsDue(now time.Time) bool { return now.Sub(p.load.counted) >= recountInterval }
 
 // Recounted says how many members are present and have not announced FlagShort.
 func (p *Pacer) Recounted(now time.Time, others int) {

@@ -76,18 +76,18 @@ func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 // That class has suspect messages, refutations and the updates about this node, but no dead messages about others.
 func (p *Pacer) NextUnderLoad(now time.Time, own, unsentSuspicion bool) time.Time {
 	l, interval := p.load, p.params.GossipInterval
-	pause := interval // for repeats, which later updates are likely to take along
+	gap := interval // for repeats, which later updates are likely to take along
 	switch {
 	case p.updates.crashRounds > 0, unsentSuspicion:
-		pause = 0
+		gap = 0
 	case p.Congested(now):
 		// More packets would make the transport worse.
 	case l.full:
-		pause = 0
+		gap = 0
 	case p.updates.fresh > 0, own: // UpdateNode and Leave wait for this node's update
-		pause = p.loadPause()
+		gap = p.loadGap()
 	}
-	due := swim.MaxTime(l.last.Add(pause), now.Add(interval/batchShare))
+	due := swim.MaxTime(l.last.Add(gap), now.Add(interval/batchShare))
 	due = swim.MaxTime(due, p.updates.budget().Add(-(loadBurst-1)*interval))
 	return swim.MaxTime(due, l.packetsBusyUntil.Add(-Burst*interval/loadRounds))
 }

@@ -47,8 +47,8 @@ const (
 	// FreshPackets is how many packets follow quickly on fresh updates: two rounds by default.
 	FreshPackets = 6
 
-	// repeatPause is how many intervals lie between rounds that only repeat updates.
-	repeatPause = 10
+	// repeatIntervals is how many intervals lie between rounds that only repeat updates.
+	repeatIntervals = 10
 
 	// Fresh updates wait a whole interval when freshBurst rounds of the budget are used up.
 	freshBurst = 32
@@ -72,9 +72,9 @@ func (p *updatePacer) nextFull(now time.Time, interval time.Duration) time.Time 
 
 // next returns when the next round with updates about members is due, after the one at last.
 func (p *updatePacer) next(now, last time.Time, interval time.Duration) time.Time {
-	due := last.Add(repeatPause * interval)
+	due := last.Add(repeatIntervals * interval)
 	if p.fresh > 0 {
-		due = last.Add(freshPause(p.budget().Sub(last), interval, freshBurst))
+		due = last.Add(freshGap(p.budget().Sub(last), interval, freshBurst))
 	}
 	return swim.MaxTime(due, p.nextFull(now, interval))
 }
@@ -87,10 +87,10 @@ func (p *updatePacer) budget() time.Time {
 	return p.busyUntil
 }
 
-// freshPause returns the time between two rounds with fresh updates. It grows with the third
+// freshGap returns the time between two rounds with fresh updates. It grows with the third
 // power of the budget that is used: an eighth of an interval after half of a burst, and
 // four thirds at most.
-func freshPause(used, interval time.Duration, burst float64) time.Duration {
+func freshGap(used, interval time.Duration, burst float64) time.Duration {
 	share := min(1.1, max(0, float64(used)/float64(interval)/burst))
 	return time.Duration(share * share * share * float64(interval))
 }

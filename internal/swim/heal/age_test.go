@@ -108,7 +108,7 @@ func TestLongLivedSeedIsTriedAmongDeadPods(t *testing.T) {
 		}
 		h.due = time.Time{} // no pings
 		for i := range h.seeds {
-			h.seeds[i].due, h.seeds[i].pause = time.Time{}, time.Hour // as after many attempts
+			h.seeds[i].due, h.seeds[i].delay = time.Time{}, time.Hour // as after many attempts
 		}
 		h.PlanSeeds(now)
 		h.failDials(&now, 2*time.Hour)

@@ -43,13 +43,13 @@ func (h *Search) planDial(now time.Time, l *lost, nodes int) {
 func (h *Search) others() int { return h.table.Live() - 1 }
 
 // step is enough time for a push/pull, and for the gossip of its result.
-func (h *Search) step() time.Duration { return h.firstPause() / healFirst }
+func (h *Search) step() time.Duration { return h.firstDelay() / healFirst }
 
 // pingsInAStep estimates how many pings all nodes together send to one lost member in a step.
 func (h *Search) pingsInAStep() int {
 	_, recent := h.losses()
-	lastPause := max(h.interval/2, h.firstPause())
-	return int(time.Duration(h.table.Live()) * h.step() / lastPause / time.Duration(max(1, len(recent))))
+	lastDelay := max(h.interval/2, h.firstDelay())
+	return int(time.Duration(h.table.Live()) * h.step() / lastDelay / time.Duration(max(1, len(recent))))
 }
 
 // nextAnswered returns the lost member whose push/pull is due first, or nil.

@@ -198,17 +198,17 @@ func (h *Search) expedite(now time.Time) {
 	h.schedule(now)
 }
 
-func (h *Search) firstPause() time.Duration { return max(healFirst*h.p.ProbeInterval, time.Second) }
+func (h *Search) firstDelay() time.Duration { return max(healFirst*h.p.ProbeInterval, time.Second) }
 
-// longestPause grows with the number of members, because each of them looks. So a lost member gets about
+// longestDelay grows with the number of members, because each of them looks. So a lost member gets about
 // as many pings from a large cluster as from a small one.
-func (h *Search) longestPause() time.Duration {
+func (h *Search) longestDelay() time.Duration {
 	return h.p.HealInterval * time.Duration(1+h.table.Live()/healTogether)
 }
 
 // jitter returns a random time between half of pause and one and a half times pause.
-func (h *Search) jitter(pause time.Duration) time.Duration {
-	return pause/2 + swim.RandomUpTo(h.rng, pause)
+func (h *Search) jitter(delay time.Duration) time.Duration {
+	return delay/2 + swim.RandomUpTo(h.rng, delay)
 }
 
 // schedule sets the time of the next ping to a lost member.
@@ -216,7 +216,7 @@ func (h *Search) schedule(now time.Time) {
 	if h.leaving || h.p.HealInterval <= 0 || len(h.lost) == 0 {
 		h.due = time.Time{}
 	} else {
-		h.interval = min(max(2*h.interval, h.firstPause()), h.longestPause())
+		h.interval = min(max(2*h.interval, h.firstDelay()), h.longestDelay())
 		// A new loss may only bring the next attempt forward. Otherwise members that fail one
 		// after the other would put it off for ever.
 		due := now.Add(h.jitter(h.interval))
@@ -232,7 +232,7 @@ func (h *Search) scheduleOlder(now time.Time) {
 	if older, _ := h.losses(); len(older) == 0 || h.due.IsZero() {
 		h.olderDue = time.Time{}
 	} else if h.olderDue.IsZero() {
-		h.olderDue = now.Add(h.jitter(h.longestPause()))
+		h.olderDue = now.Add(h.jitter(h.longestDelay()))
 	}
 }
 

@@ -65,7 +65,7 @@ type seed struct {
 	fullSize int // with that many members, the resident that went last has been replaced
 
 	due       time.Time     // of the next attempt; zero if none is planned
-	pause     time.Duration // before that attempt, without the random part
+	delay     time.Duration // before that attempt, without the random part
 	forgot    string        // a resident that is alive here and does not know this node: see Forgotten
 	dialing   bool
 	putOff    bool // the last attempt has ended with PutOffSeed
@@ -163,7 +163,7 @@ func (h *Search) isDeserted(s seed) bool {
 }
 
 // dropPlan cancels the next attempt at s. If PlanSeeds plans another, it takes the first pause.
-func (s *seed) dropPlan() { s.due, s.pause = time.Time{}, 0 }
+func (s *seed) dropPlan() { s.due, s.delay = time.Time{}, 0 }
 
 // isPlanned reports whether s waits for an attempt.
 func (s *seed) isPlanned() bool { return !s.dialing && !s.due.IsZero() }
@@ -270,24 +270,24 @@ func (h *Search) PlanSeeds(now time.Time) {
 	gap := h.p.HealInterval / seedSpeedup / healTogether // between the attempts of two members
 	longestSpread := time.Duration(max(0, h.table.Live()-seedCallers)) * gap
 	for _, s := range worth {
-		if s.justLost && s.due.Sub(now) > 2*s.pause+longestSpread { // the cluster has shrunk
+		if s.justLost && s.due.Sub(now) > 2*s.delay+longestSpread { // the cluster has shrunk
 			s.dropPlan()
 		}
 		if s.dialing || !s.due.IsZero() {
 			continue
 		}
-		s.pause = min(max(2*s.pause, h.firstPause()), h.longestSeedPause(now, s, worth))
-		s.due = now.Add(h.jitter(s.pause))
+		s.delay = min(max(2*s.delay, h.firstDelay()), h.longestSeedDelay(now, s, worth))
+		s.due = now.Add(h.jitter(s.delay))
 		if s.justLost {
 			s.due = s.due.Add(swim.Spread(h.rng, h.table.Live(), seedCallers, gap))
 		}
 	}
 }
 
-// longestSeedPause grows with the number of seeds to try that are not older than s. After joinTime it also grows with
-// the age of s, until all seeds together get about one attempt in longestPause. A single seed does not fade.
+// longestSeedDelay grows with the number of seeds to try that are not older than s. After joinTime it also grows with
+// the age of s, until all seeds together get about one attempt in longestDelay. A single seed does not fade.
 // But s keeps a share of the attempts in proportion to how long it has served.
-func (h *Search) longestSeedPause(now time.Time, s *seed, worth []*seed) time.Duration {
+func (h *Search) longestSeedDelay(now time.Time, s *seed, worth []*seed) time.Duration {
 	rank, served := 0, 0.0
 	for _, other := range worth {
 		served += other.served.Seconds()
@@ -295,20 +295,20 @@ func (h *Search) longestSeedPause(now time.Time, s *seed, worth []*seed) time.Du
 			rank++
 		}
 	}
-	pause := h.longestPause() * time.Duration(1+(rank-1)/seedsTogether)
+	delay := h.longestDelay() * time.Duration(1+(rank-1)/seedsTogether)
 	if !s.occupied {
-		pause /= seedSpeedup
+		delay /= seedSpeedup
 	}
 	if !s.fades(now) {
-		return pause
+		return delay
 	}
 	faded := now.Sub(s.since) / seedFade * time.Duration(rank)
-	pause = max(pause, min(faded, h.longestPause()*time.Duration(len(worth)-1)))
+	delay = max(delay, min(faded, h.longestDelay()*time.Duration(len(worth)-1)))
 	if s.served > 0 {
-		byShare := float64(h.longestPause()) * served / s.served.Seconds()
-		pause = time.Duration(min(float64(pause), byShare))
+		byShare := float64(h.longestDelay()) * served / s.served.Seconds()
+		delay = time.Duration(min(float64(delay), byShare))
 	}
-	return pause
+	return delay
 }
 
 // dueSeed returns the most recent of the seeds that can be tried now, or nil.
@@ -417,7 +417,7 @@ func (h *Search) expediteSeed(s *seed) {
 		s.dropPlan()
 		s.justLost = false
 	}
-	if s.pause > h.firstPause() {
+	if s.delay > h.firstDelay() {
 		s.dropPlan()
 		s.occupied = false
 	}

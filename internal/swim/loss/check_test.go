@@ -73,7 +73,7 @@ func TestPaceAndPathOfTheNextPing(t *testing.T) {
 		{confirmation, confirmingLosses + 4, 0, slow, true},
 	} {
 		c := &check{kind: tc.kind, wait: time.Minute, pings: make([]ping, tc.pings), acks: tc.acks}
-		if pause, indirect := n.pingPause(start, c), c.nextIsIndirect(start); pause != tc.pause || indirect != tc.indirect {
+		if pause, indirect := n.pingGap(start, c), c.nextIsIndirect(start); pause != tc.pause || indirect != tc.indirect {
 			t.Errorf("%+v: pause %v, indirect %v", tc, pause, indirect)
 		}
 	}
@@ -93,7 +93,7 @@ func TestOnlyARecoveryNearTheBorderPingsQuickly(t *testing.T) {
 	} {
 		c := settledCheck(tt.kind, 0, tt.pings)
 		c.wait = 2 * time.Second
-		if got := c.recoveryPause(start.Add(time.Minute), time.Second); got != tt.pause {
+		if got := c.recoveryPingGap(start.Add(time.Minute), time.Second); got != tt.pause {
 			t.Errorf("kind %v, pings %q: recoveryPause = %v, want %v", tt.kind, tt.pings, got, tt.pause)
 		}
 	}

@@ -76,8 +76,8 @@ func (c *check) nextIsIndirect(now time.Time) bool {
 	return !directIsDue && !staysSilent
 }
 
-// pingPause returns the time until the next ping of a measurement or a confirmation.
-func (d *Detector) pingPause(now time.Time, c *check) time.Duration {
+// pingGap returns the time until the next ping of a measurement or a confirmation.
+func (d *Detector) pingGap(now time.Time, c *check) time.Duration {
 	shortest := d.interval() / pingsPerInterval
 	switch {
 	case now.Before(c.turn):

@@ -82,8 +82,8 @@ func (c *check) recovered(now time.Time, unit time.Duration) verdict {
 	return undecided
 }
 
-// recoveryPause returns the time until the next ping. Only a member near the border needs many pings.
-func (c *check) recoveryPause(now time.Time, unit time.Duration) time.Duration {
+// recoveryPingGap returns the time until the next ping. Only a member near the border needs many pings.
+func (c *check) recoveryPingGap(now time.Time, unit time.Duration) time.Duration {
 	settled := c.settled(now)
 	acks := countAcks(settled)
 	nearBorder := acks >= borderAcks && 4*acks < 3*len(settled)
@@ -125,7 +125,7 @@ func (d *Detector) show(now time.Time, s *subject) []Action {
 // planAttempt ends the check of a hidden member, and plans the next attempt of a recovery.
 func (d *Detector) planAttempt(now time.Time, s *subject) {
 	s.check = nil
-	s.due = now.Add(d.attemptPause())
+	s.due = now.Add(d.attemptDelay())
 }
 
 // pingForRecovery sends the next ping of a recovery.
@@ -143,7 +143,7 @@ func (d *Detector) pingForRecovery(now time.Time, s *subject, m *table.Member) [
 		next.Verb = PingIndirectly
 	}
 	c.pings = append(c.pings, ping{sent: now, via: next.Via})
-	s.due = now.Add(c.recoveryPause(now, d.recoveryUnit()))
+	s.due = now.Add(c.recoveryPingGap(now, d.recoveryUnit()))
 	return []Action{next}
 }
 
@@ -165,8 +165,8 @@ func (d *Detector) correctReports(now time.Time, s *subject) (actions []Action) 
 	return actions
 }
 
-// attemptPause returns the time until this node's next attempt of a recovery. All nodes together make about two
+// attemptDelay returns the time until this node's next attempt of a recovery. All nodes together make about two
 // in a unit. Each makes one in five minutes at least, because it may miss the report of the others.
-func (d *Detector) attemptPause() time.Duration {
+func (d *Detector) attemptDelay() time.Duration {
 	return d.recoveryUnit()/4 + swim.RandomUpTo(d.rng, time.Duration(min(d.table.Live(), rememberedFor))*d.recoveryUnit())
 }

@@ -167,7 +167,7 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 		next.Verb = PingIndirectly
 	}
 	c.pings = append(c.pings, ping{sent: now, via: next.Via})
-	s.due = now.Add(d.pingPause(now, c))
+	s.due = now.Add(d.pingGap(now, c))
 	actions := []Action{next}
 
 	overdue := c.overdue(now)

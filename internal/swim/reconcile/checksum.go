@@ -81,14 +81,14 @@ func (r *Reconciler) Differs(now time.Time, difference uint32) (repair, first bo
 	if !lasts || r.Checksum() == 0 {
 		return false, false
 	}
-	cost := roundsPerRepair * r.Pause()
+	cost := roundsPerRepair * r.Interval()
 	if !r.futileRepairs.Take(now, cost, (repairBurst-1)*cost) {
 		return false, false
 	}
 	first = m.wait == 0
 	m.since = now
 	m.sameSince = now
-	m.wait = min(2*wait, r.Pause())
+	m.wait = min(2*wait, r.Interval())
 	return true, first
 }
 

@@ -234,10 +234,10 @@ func (r *Reconciler) entriesAt(ranks []uint32) (entries []swim.Entry) {
 // MaxShownRecords is how many records MayShowRecord allows in a second. The other node chooses their bytes.
 const (
 	MaxShownRecords = 4
-	shownPause      = time.Second / MaxShownRecords
+	shownInterval   = time.Second / MaxShownRecords
 )
 
 // MayShowRecord reports whether a member may be sent another node's record of it, and counts that.
 func (r *Reconciler) MayShowRecord(now time.Time) bool {
-	return r.recordsShown.Take(now, shownPause, (MaxShownRecords-1)*shownPause)
+	return r.recordsShown.Take(now, shownInterval, (MaxShownRecords-1)*shownInterval)
 }

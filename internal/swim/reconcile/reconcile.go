@@ -86,14 +86,14 @@ func (r *Reconciler) MergeClusterIDs(received []byte, entries int) (two bool) {
 }
 
 const (
-	// A seed with more than ManyMembers sends its table to one newcomer in tablePause, after a burst of tableBurst.
-	tablePause = time.Second
-	tableBurst = 5
+	// A seed with more than ManyMembers sends its table to one newcomer in tableInterval, after a burst of tableBurst.
+	tableInterval = time.Second
+	tableBurst    = 5
 )
 
 // Refers reports whether this node is too busy to send its table to a newcomer. If not, it counts that table.
 func (r *Reconciler) Refers(now time.Time) bool {
-	return r.table.Live() > swim.ManyMembers && !r.tablesSent.Take(now, tablePause, (tableBurst-1)*tablePause)
+	return r.table.Live() > swim.ManyMembers && !r.tablesSent.Take(now, tableInterval, (tableBurst-1)*tableInterval)
 }
 
 // Check adds the invariants that do not hold.

@@ -24,7 +24,7 @@ func reconcilerOf(n int, now time.Time) Reconciler {
 func TestPushPullPause(t *testing.T) {
 	for n, times := range map[int]time.Duration{1: 1, 32: 1, 33: 2, 64: 2, 65: 3, 128: 3, 129: 4, 256: 4, 1000: 6} {
 		r := reconcilerOf(n, time.Unix(0, 0))
-		if got := r.Pause(); got != times*30*time.Second {
+		if got := r.Interval(); got != times*30*time.Second {
 			t.Errorf("%d members: %v, want %d intervals", n, got, times)
 		}
 	}

@@ -23,15 +23,15 @@ func (r *Reconciler) UserStateSyncDue(now time.Time) bool {
 	if !r.p.StateRepairs || r.p.PushPullInterval <= 0 {
 		return false
 	}
-	pause := r.p.PushPullInterval / repairSpeedup
+	interval := r.p.PushPullInterval / repairSpeedup
 	first := r.repairAt.IsZero()
 	due := !first && !now.Before(r.repairAt)
 	many := r.table.Count(swim.Suspect)+r.table.Count(swim.Dead) >= max(2, r.table.Len()/repairShare)
 	switch {
 	case many && first:
-		r.repairAt = now.Add(swim.RandomUpTo(r.rng, pause))
+		r.repairAt = now.Add(swim.RandomUpTo(r.rng, interval))
 	case many && due:
-		r.repairAt = now.Add(pause + swim.RandomUpTo(r.rng, pause))
+		r.repairAt = now.Add(interval + swim.RandomUpTo(r.rng, interval))
 	case !many:
 		r.repairAt = time.Time{}
 	}

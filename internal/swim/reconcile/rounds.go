@@ -140,8 +140,8 @@ func (r *Reconciler) DeltaSyncEnded(x *DeltaSync) {
 	}
 }
 
-// Pause returns the time between two regular rounds. Each doubling beyond FewMembers adds one interval.
-func (r *Reconciler) Pause() time.Duration {
+// Interval returns the time between two regular rounds. Each doubling beyond FewMembers adds one interval.
+func (r *Reconciler) Interval() time.Duration {
 	n := r.table.Len()
 	if n <= swim.FewMembers {
 		return r.p.PushPullInterval
@@ -152,17 +152,17 @@ func (r *Reconciler) Pause() time.Duration {
 
 // Ended follows the end of a round, and returns when the next regular one is due.
 func (r *Reconciler) Ended(now time.Time) time.Time {
-	pause := r.Pause()
+	interval := r.Interval()
 	share := min(1, float64(r.cost)/float64(max(1, r.table.Len())))
 	if r.wants(Fast) {
 		share /= speedup
 	}
 	r.cost = 0
-	r.rested = now.Sub(r.table.Epoch()) + time.Duration(share*float64(pause))
+	r.rested = now.Sub(r.table.Epoch()) + time.Duration(share*float64(interval))
 	if r.extra {
 		return r.table.Epoch().Add(r.regular)
 	}
-	return now.Add(pause)
+	return now.Add(interval)
 }
 
 // Regular makes the next round a regular one, at that time.
@@ -202,11 +202,11 @@ func (r *Reconciler) planExtra(now, next time.Time) (due time.Time, ok bool) {
 	if !r.wants(Steady) && !r.wants(Fast) {
 		return due, false
 	}
-	pause := r.p.PushPullInterval / extraRounds
+	interval := r.p.PushPullInterval / extraRounds
 	if r.wants(Fast) {
-		pause /= speedup
+		interval /= speedup
 	}
-	due = swim.MaxTime(now.Add(pause), r.table.Epoch().Add(r.rested))
+	due = swim.MaxTime(now.Add(interval), r.table.Epoch().Add(r.rested))
 	if !due.Before(next) {
 		return due, false
 	}
@@ -214,7 +214,7 @@ func (r *Reconciler) planExtra(now, next time.Time) (due time.Time, ok bool) {
 		r.regular = next.Sub(r.table.Epoch())
 		r.extra = true
 	}
-	return due.Add(-swim.RandomUpTo(r.rng, pause/extraJitter)), true
+	return due.Add(-swim.RandomUpTo(r.rng, interval/extraJitter)), true
 }
 
 // AfterJoin returns the time for a second exchange, with any member, soon after the first one that

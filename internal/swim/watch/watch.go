@@ -169,8 +169,8 @@ func (h *Heartbeat[T]) Gone(now time.Time, state swim.State, changes *[]swim.Wat
 }
 
 // MayProbe reports whether the silence of the member may cause a probe now, which it may once in that pause.
-func (h *Heartbeat[T]) MayProbe(now time.Time, pause time.Duration) (may bool) {
-	may = now.Sub(h.probed) >= pause
+func (h *Heartbeat[T]) MayProbe(now time.Time, interval time.Duration) (may bool) {
+	may = now.Sub(h.probed) >= interval
 	if may {
 		h.probed = now
 	}

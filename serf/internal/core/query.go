@@ -56,7 +56,7 @@ type Reply struct {
 type openQuery struct {
 	id                      QueryID
 	deadline                time.Time
-	pause                   time.Duration
+	interval                time.Duration
 	nextCheck               int // the number of the next call of onTimer, in tenths of a pause
 	early                   int // rounds of early reminders so far
 	answers, answersAtCheck int
@@ -77,14 +77,14 @@ func (c *Core) SendQuery(now time.Time, q message.Query, expected []string) (id 
 	q.LTime = c.queries.clock.tick()
 	q.ID = c.rng.Uint32N(reminderBit)
 	a := &openQuery{
-		id: QueryID{q.LTime, q.ID}, deadline: now.Add(q.Timeout), pause: min(q.Timeout/(reminders+1), reminderIntervals*c.p.GossipInterval),
+		id: QueryID{q.LTime, q.ID}, deadline: now.Add(q.Timeout), interval: min(q.Timeout/(reminders+1), reminderIntervals*c.p.GossipInterval),
 		nextCheck: 1, expected: expected, wantsAck: q.Flags&message.FlagAck != 0, acked: map[string]bool{}, answered: map[string]bool{},
 	}
 	for _, name := range expected {
 		a.answered[name] = false
 	}
 	c.open[a.id], a.timer.Value = a, a
-	c.timers.Set(now, &a.timer, now.Add(a.pause/earlyChecks))
+	c.timers.Set(now, &a.timer, now.Add(a.interval/earlyChecks))
 	msg := q.Encode()
 	c.handleQuery(now, msg, 0)
 	if q.Flags&message.FlagNoBroadcast == 0 {
@@ -127,7 +127,7 @@ func (a *openQuery) onTimer(c *Core, now time.Time) {
 		c.remind(now, a)
 		a.early++
 	}
-	next := now.Add(a.pause * time.Duration(step) / earlyChecks)
+	next := now.Add(a.interval * time.Duration(step) / earlyChecks)
 	a.nextCheck += step
 	if a.nextCheck > reminders*earlyChecks || next.After(a.deadline) {
 		next = a.deadline

@@ -33,13 +33,13 @@ type search struct {
 	reaped    []Contact // the last maxReaped members that were reaped after a failure
 	reconnect deadline.Item[timerHandler]
 
-	previous  map[string]string // addresses of the snapshot's members that have not been seen yet
-	untried   []string          // their names that this pass has not dialed
-	awaited   map[string]string // the part of previous to which no dial has failed yet
-	rejoin    deadline.Item[timerHandler]
-	pause     time.Duration
-	arrivedAt time.Time // when the last join was answered that this node began before joinedAt
-	joinedAt  time.Time // when this node first had another member
+	previous    map[string]string // addresses of the snapshot's members that have not been seen yet
+	untried     []string          // their names that this pass has not dialed
+	awaited     map[string]string // the part of previous to which no dial has failed yet
+	rejoin      deadline.Item[timerHandler]
+	rejoinDelay time.Duration
+	arrivedAt   time.Time // when the last join was answered that this node began before joinedAt
+	joinedAt    time.Time // when this node first had another member
 }
 
 const (
@@ -55,11 +55,11 @@ const (
 	// that restart together may first find each other in pairs.
 	rejoinTime = 10 * time.Minute
 
-	// maxRejoinPause is the longest pause between these attempts.
-	maxRejoinPause = 30 * time.Second
+	// maxRejoinDelay is the longest pause between these attempts.
+	maxRejoinDelay = 30 * time.Second
 
-	// Up to that limit, each attempt lengthens the pause by pause/rejoinPauseDivisor.
-	rejoinPauseDivisor = 4
+	// Up to that limit, each attempt lengthens the pause by pause/rejoinDelayDivisor.
+	rejoinDelayDivisor = 4
 
 	// A table with enoughKnown known members belongs to this cluster, even if most of its members are unknown.
 	enoughKnown = 8
@@ -126,8 +126,8 @@ func (c *Core) rejoin(now time.Time) {
 	for range dials {
 		c.dialUntried()
 	}
-	s.pause = min(max(time.Second, s.pause+s.pause/rejoinPauseDivisor), maxRejoinPause)
-	c.timers.Set(now, &s.rejoin, now.Add(s.pause))
+	s.rejoinDelay = min(max(time.Second, s.rejoinDelay+s.rejoinDelay/rejoinDelayDivisor), maxRejoinDelay)
+	c.timers.Set(now, &s.rejoin, now.Add(s.rejoinDelay))
 }
 
 // DialFailed makes a lone node try the next member of its snapshot at once, because most addresses may be stale.

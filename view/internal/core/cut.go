@@ -74,7 +74,7 @@ func (c *coordinator) rollCall() {
 }
 
 func (c *coordinator) nextRollCall() time.Duration {
-	return c.calledAt + rollCallPause(c.lease(), c.calledAt-c.callAt)
+	return c.calledAt + rollCallInterval(c.lease(), c.calledAt-c.callAt)
 }
 
 // missesRollCall reports whether a process has not renewed since the last roll call began.
@@ -122,7 +122,7 @@ func removesMembers(change *state.Change) bool { return len(change.Failed)+len(c
 // distance from the last view, and then for the members in doubt.
 func (c *coordinator) planProposal(hasLate bool) (due bool) {
 	lease := c.lease()
-	batchEnd := min(c.grewAt+batchPause(lease), c.beganAt+maxBatchTime(lease))
+	batchEnd := min(c.grewAt+batchDelay(lease), c.beganAt+maxBatchTime(lease))
 	calm := c.runBy(max(batchEnd, c.viewAt+minViewInterval(lease)))
 	if calm && hasLate {
 		return c.runBy(c.beganAt + maxLateWait(lease))

@@ -73,16 +73,16 @@ func (c *Core) planRosterRead() {
 		}
 		return
 	}
-	pause := waitingRosterInterval(c.summary.Lease, len(c.peers))
+	interval := waitingRosterInterval(c.summary.Lease, len(c.peers))
 	switch running := c.member.inRunningGroup(); {
 	case running && r.problem == "":
-		pause = idleRosterInterval(c.summary.Lease, len(c.peers))
+		interval = idleRosterInterval(c.summary.Lease, len(c.peers))
 	case running:
-		pause = brokenRosterInterval(c.summary.Lease, len(c.peers))
+		interval = brokenRosterInterval(c.summary.Lease, len(c.peers))
 	case r.lowestIs(c.self.Name) || c.peers[0] == c.self.Name:
-		pause = founderRosterInterval(c.summary.Lease)
+		interval = founderRosterInterval(c.summary.Lease)
 	}
-	r.wanted = r.ended == 0 || c.due(r.ended+pause)
+	r.wanted = r.ended == 0 || c.due(r.ended+interval)
 }
 
 func (r *roster) lowestIs(name string) bool { return len(r.names) > 0 && r.names[0] == name }

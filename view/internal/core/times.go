@@ -171,8 +171,8 @@ func lossySilence(lease time.Duration) time.Duration { return 2 * lease }
 
 // The next view.
 
-// batchPause is how long a view waits for a further change.
-func batchPause(lease time.Duration) time.Duration { return lease / 60 }
+// batchDelay is how long a view waits for a further change.
+func batchDelay(lease time.Duration) time.Duration { return lease / 60 }
 
 // maxBatchTime bounds the sum of those waits.
 func maxBatchTime(lease time.Duration) time.Duration { return lease / 3 }
@@ -183,9 +183,9 @@ func maxLateWait(lease time.Duration) time.Duration { return lease }
 // minViewInterval is the least time from one view to the proposal of the next.
 func minViewInterval(lease time.Duration) time.Duration { return lease / 12 }
 
-// rollCallPause is the time between two rounds of a roll call. It grows with the time from the
+// rollCallInterval is the time between two rounds of a roll call. It grows with the time from the
 // start of the call to its last round.
-func rollCallPause(lease, elapsed time.Duration) time.Duration { return max(lease/180, elapsed/3) }
+func rollCallInterval(lease, elapsed time.Duration) time.Duration { return max(lease/180, elapsed/3) }
 
 // Raft and the disk. The parameter write is the time that the last write took.
 
@@ -279,8 +279,8 @@ func CallTimeout(lease time.Duration) time.Duration { return 3 * lease }
 // NoLeaseWarningDelay is how long a member is without a lease before the log warns.
 func NoLeaseWarningDelay(lease time.Duration) time.Duration { return 3 * lease }
 
-// PeerPause is the least time between two looks at memberlist's members.
-func PeerPause(lease time.Duration) time.Duration { return lease / 300 }
+// MinPeerInterval is the least time between two looks at memberlist's members.
+func MinPeerInterval(lease time.Duration) time.Duration { return lease / 300 }
 
 // PeerPollInterval is how long the next look then waits for an event of memberlist.
 func PeerPollInterval(lease time.Duration) time.Duration { return lease / 10 }

@@ -26,7 +26,7 @@ func (a *Agent) withBackoff(l net.Listener) net.Listener {
 }
 
 func (l *backoffListener) Accept() (net.Conn, error) {
-	var pause wait.Backoff
+	var backoff wait.Backoff
 	for {
 		conn, err := l.Listener.Accept()
 		if !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
@@ -36,7 +36,7 @@ func (l *backoffListener) Accept() (net.Conn, error) {
 			l.logged = time.Now()
 			l.log.Warn("cannot accept a client; raise the limit on open files", "err", err)
 		}
-		if !pause.Wait(l.ctx) {
+		if !backoff.Wait(l.ctx) {
 			return nil, err
 		}
 	}

@@ -74,7 +74,7 @@ func (a *Agent) joinWhileAlone() {
 			forget()
 			addrs = slices.Clone(found)
 			a.list.JoinContext(a.ctx, addrs)
-			next = time.Now().Add(a.o.serf.retryPause())
+			next = time.Now().Add(a.o.serf.retryDelay())
 		}
 		if !wait.Sleep(a.ctx, aloneCheckInterval) {
 			return
@@ -140,12 +140,12 @@ func (a *Agent) joinSeeds(source seeds.Source) (answered int, err error) {
 
 // retryJoin repeats a join that has failed with err, as -retry-interval says, most times unless that is 0. It returns false if the agent ends.
 func (a *Agent) retryJoin(err error, most int) bool {
-	pause := a.o.serf.retryPause()
-	for retries := 0; err != nil && pause > 0; retries++ {
+	delay := a.o.serf.retryDelay()
+	for retries := 0; err != nil && delay > 0; retries++ {
 		if most > 0 && retries == most {
 			a.joinFailed <- fmt.Errorf("-retry-max is reached: %w", err)
 			return false
-		} else if !a.awaitSeeds(time.After(pause)) {
+		} else if !a.awaitSeeds(time.After(delay)) {
 			return false
 		}
 		err = a.joinAgain()

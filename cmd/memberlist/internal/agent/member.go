@@ -137,8 +137,8 @@ func (in inbox) conflict(name, listed, other string) {
 	}
 }
 
-// conflictPause is the shortest time between two events about the same conflict.
-const conflictPause = 5 * time.Minute
+// conflictInterval is the shortest time between two events about the same conflict.
+const conflictInterval = 5 * time.Minute
 
 // eventLoop reads the inbox until the agent stops.
 func (a *Agent) eventLoop(in inbox) {
@@ -149,7 +149,7 @@ func (a *Agent) eventLoop(in inbox) {
 			a.handleSerfEvent(e)
 		case e := <-in.conflicts:
 			e.Time = time.Now()
-			if e.Text != lastConflict.Text || e.Time.Sub(lastConflict.Time) >= conflictPause {
+			if e.Text != lastConflict.Text || e.Time.Sub(lastConflict.Time) >= conflictInterval {
 				lastConflict = e
 				a.server.Publish(e)
 			}

@@ -20,7 +20,7 @@ func TestConflictIsRepeatedOnlyAfterAPause(t *testing.T) {
 		go a.eventLoop(in)
 		for i, want := range []int{1, 2, 2, 3} {
 			in.conflict("b", "10.0.0.2", fmt.Sprint("10.0.1.", min(i, 1)))
-			time.Sleep(conflictPause / 2)
+			time.Sleep(conflictInterval / 2)
 			if got := strings.Count(a.text(), "has this name too"); got != want {
 				t.Fatalf("after conflict %d:\n%s", i, a.text())
 			}

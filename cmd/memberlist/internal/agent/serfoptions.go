@@ -101,8 +101,8 @@ func (o *serfOptions) leavesOn(signal os.Signal) bool {
 	return o.leaveOnTerm
 }
 
-// retryPause returns the time between two attempts of -join, or 0 if no flag asks for Serf's way to retry.
-func (o *serfOptions) retryPause() time.Duration {
+// retryDelay returns the time between two attempts of -join, or 0 if no flag asks for Serf's way to retry.
+func (o *serfOptions) retryDelay() time.Duration {
 	if !o.invokedAsSerf && o.retryInterval == 0 && o.retryMax <= 0 {
 		return 0
 	}

@@ -100,8 +100,8 @@ const (
 	maxRetryTime = time.Hour
 )
 
-// pauses lie between the attempts for which the webhook names no time.
-var pauses = [...]time.Duration{time.Second, 4 * time.Second, 16 * time.Second}
+// retryDelays lie between the attempts for which the webhook names no time.
+var retryDelays = [...]time.Duration{time.Second, 4 * time.Second, 16 * time.Second}
 
 // content is what a webhook gets.
 type content struct {
@@ -119,12 +119,12 @@ func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) erro
 		header.Set("X-Memberlist-Signature", fmt.Sprintf("sha256=%x", mac.Sum(nil)))
 	}
 	deadline := time.Now().Add(maxRetryTime)
-	left := pauses[:]
+	left := retryDelays[:]
 	warned := false
 	for {
 		again, pause, err := r.postOnce(to.url, header, c)
 		if pause == 0 && len(left) == 0 && errors.Is(err, statusError(http.StatusTooManyRequests)) {
-			pause = pauses[len(pauses)-1]
+			pause = retryDelays[len(retryDelays)-1]
 		}
 		outOfTries := pause == 0 && len(left) == 0
 		switch {

@@ -12,8 +12,8 @@ const (
 
 	maxStreams = 1024 // of one client, with its running queries
 
-	// warnPause is the shortest time between two warnings about one limit.
-	warnPause = time.Minute
+	// warnInterval is the shortest time between two warnings about one limit.
+	warnInterval = time.Minute
 
 	errTooMany refusal = "Too many clients"
 )
@@ -38,7 +38,7 @@ func (s *Server) WarnOfLimit(client net.Addr, what string, limit int) {
 	if s.warned == nil {
 		s.warned = map[string]time.Time{}
 	}
-	if time.Since(s.warned[what]) >= warnPause {
+	if time.Since(s.warned[what]) >= warnInterval {
 		s.warned[what] = time.Now()
 		s.Log.Warn("RPC refuses further "+what, "limit", limit, "client", client)
 	}

@@ -91,7 +91,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer context.AfterFunc(ctx, func() { l.Close() })()
-	var pause wait.Backoff
+	var backoff wait.Backoff
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -99,9 +99,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) {
 			return
 		case err != nil:
 			s.Log.Warn("cannot accept an RPC client", "err", err)
-			pause.Wait(ctx)
+			backoff.Wait(ctx)
 		default:
-			pause.Reset()
+			backoff.Reset()
 			clients.Go(func() { s.serveConn(ctx, conn) })
 		}
 	}
