@@ -92,32 +92,34 @@ func (r *roster) find(now time.Time, name string) *memberlist.Node {
 }
 
 // order has members in a circle that all nodes share. It is sorted by hash, because names often follow racks.
-type order []place
+type order []position
 
-type place struct {
+type position struct {
 	hash uint32
 	name string
 	node *memberlist.Node
 }
 
-func placeOf(name string) place { return place{hash: crc32.ChecksumIEEE([]byte(name)), name: name} }
+func positionOf(name string) position {
+	return position{hash: crc32.ChecksumIEEE([]byte(name)), name: name}
+}
 
-func (a place) compare(b place) int {
+func (a position) compare(b position) int {
 	return cmp.Or(cmp.Compare(a.hash, b.hash), cmp.Compare(a.name, b.name))
 }
 
 func newOrder(members []*memberlist.Node) order {
 	o := make(order, len(members))
 	for i, n := range members {
-		o[i] = placeOf(n.Name)
+		o[i] = positionOf(n.Name)
 		o[i].node = n
 	}
-	slices.SortFunc(o, place.compare)
+	slices.SortFunc(o, position.compare)
 	return o
 }
 
 func (o order) find(name string) (int, bool) {
-	return slices.BinarySearchFunc(o, placeOf(name), place.compare)
+	return slices.BinarySearchFunc(o, positionOf(name), position.compare)
 }
 
 func (o order) at(i int) *memberlist.Node { return o[i%len(o)].node }

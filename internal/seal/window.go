@@ -22,10 +22,10 @@ func (w *window) admit(seq uint32) bool {
 	}
 	for w.isNewest(seq) {
 		w.top++
-		word, bit := w.place(w.top)
+		word, bit := w.position(w.top)
 		*word &^= bit
 	}
-	word, bit := w.place(seq)
+	word, bit := w.position(seq)
 	first := *word&bit == 0
 	*word |= bit
 	return first
@@ -39,6 +39,6 @@ func (w *window) restart(seq uint32) {
 	}
 }
 
-func (w *window) place(seq uint32) (word *uint64, bit uint64) {
+func (w *window) position(seq uint32) (word *uint64, bit uint64) {
 	return &w.seen[seq%windowLen/64], 1 << (seq % 64)
 }

@@ -33,20 +33,20 @@ type Cluster struct {
 	// to an address where no node has ever been. It may be nil.
 	OnStray func(to netip.AddrPort, size int)
 
-	options  Options
-	shared   *core.SharedMembers // with Options.Shared
-	hosts    []*Node             // by Node.host
-	rng      *rand.Rand          // for the random choices of Cluster itself
-	places   *rand.Rand          // for places in rosters, on which nothing else depends
-	streams  map[uint64]*stream
-	marks    map[uint64]func()                // the functions given to After
-	lastID   uint64                           // of streams, marks and partitions
-	waits    map[ticket]func(swim.Completion) // what happens when a core completes a ticket
-	messages [wire.TypeLabel]int              // messages in packets, by type
-	framed   int                              // bytes of all packets
-	quiet    time.Duration                    // after this time, faults do not excuse a wrong belief
-	err      error                            // the first violation of a rule
-	rule     string                           // which rule
+	options   Options
+	shared    *core.SharedMembers // with Options.Shared
+	hosts     []*Node             // by Node.host
+	rng       *rand.Rand          // for the random choices of Cluster itself
+	positions *rand.Rand          // for places in rosters, on which nothing else depends
+	streams   map[uint64]*stream
+	marks     map[uint64]func()                // the functions given to After
+	lastID    uint64                           // of streams, marks and partitions
+	waits     map[ticket]func(swim.Completion) // what happens when a core completes a ticket
+	messages  [wire.TypeLabel]int              // messages in packets, by type
+	framed    int                              // bytes of all packets
+	quiet     time.Duration                    // after this time, faults do not excuse a wrong belief
+	err       error                            // the first violation of a rule
+	rule      string                           // which rule
 
 	// Scratch.
 	fx     *swim.Effects
@@ -109,14 +109,14 @@ type ticket struct {
 func New(o Options) *Cluster {
 	o.Clusters = max(1, o.Clusters)
 	c := &Cluster{
-		fx:      new(swim.Effects),
-		Net:     simnet.New(o.Seed, o.Nodes, o.Link),
-		options: o,
-		rng:     simnet.NewRand(o.Seed, 1<<60),
-		places:  simnet.NewRand(o.Seed, 4<<60),
-		streams: map[uint64]*stream{},
-		marks:   map[uint64]func(){},
-		waits:   map[ticket]func(swim.Completion){},
+		fx:        new(swim.Effects),
+		Net:       simnet.New(o.Seed, o.Nodes, o.Link),
+		options:   o,
+		rng:       simnet.NewRand(o.Seed, 1<<60),
+		positions: simnet.NewRand(o.Seed, 4<<60),
+		streams:   map[uint64]*stream{},
+		marks:     map[uint64]func(){},
+		waits:     map[ticket]func(swim.Completion){},
 	}
 	if o.Link.Loss > 0 {
 		c.quiet = never
@@ -163,7 +163,7 @@ func (c *Cluster) startWarm() {
 			}
 			if c.options.Check {
 				r = r.Copy() // a record can be in one roster only
-				n.roster.Publish(nil, r, c.places.IntN)
+				n.roster.Publish(nil, r, c.positions.IntN)
 			}
 			others = append(others, r)
 			n.joined[i] = true
@@ -352,7 +352,7 @@ func (c *Cluster) noticed(n *Node, x swim.Notice) {
 		}
 	}
 	if c.options.Check && x.Kind != swim.NoticeConflict && x.Kind != swim.NoticePong {
-		n.roster.Publish(x.Was, x.Node, c.places.IntN)
+		n.roster.Publish(x.Was, x.Node, c.positions.IntN)
 	}
 	if c.OnNotice != nil {
 		c.OnNotice(n, x)

@@ -110,7 +110,7 @@ func TestSimCheckerNotices(t *testing.T) {
 		}, "left without having joined"},
 		{"state without event", func(c *Cluster, n *Node) { n.joined[1] = false }, "last event"},
 		{"change not shown", func(c *Cluster, n *Node) {
-			n.roster.Publish(record(n), &swim.Record{Node: record(n).Node}, c.places.IntN)
+			n.roster.Publish(record(n), &swim.Record{Node: record(n).Node}, c.positions.IntN)
 		}, "is not what is listed"},
 		{"listed and not known", func(c *Cluster, n *Node) { n.roster.Nodes = append(n.roster.Nodes, n.Core.Self()) }, "listed records are current"},
 		{"sent too often", func(c *Cluster, n *Node) {

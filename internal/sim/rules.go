@@ -44,7 +44,7 @@ func (c *Cluster) checkNode(n *Node) {
 			c.broken(n, "news about %s stays queued after %d of %d transmissions", m.Name, transmits, limit)
 		}
 		members++
-		if m.Place() > 0 {
+		if m.Position() > 0 {
 			listed++
 		}
 	}
@@ -80,12 +80,12 @@ func (c *Cluster) checkShown(n, other *Node, m core.Member) {
 	if n.joined[other.i] != m.Shown {
 		c.broken(n, "%s is %s but the last event said joined=%v", m.Name, m.State, n.joined[other.i])
 	}
-	place := m.Place()
-	inRoster := 0 < place && place <= len(n.roster.Nodes) && n.roster.Nodes[place-1] == &m.Node
-	if place > 0 && !inRoster {
+	position := m.Position()
+	inRoster := 0 < position && position <= len(n.roster.Nodes) && n.roster.Nodes[position-1] == &m.Node
+	if position > 0 && !inRoster {
 		c.broken(n, "%s is not where it believes to be listed", m.Name)
 	}
-	if (place > 0) != m.Shown {
+	if (position > 0) != m.Shown {
 		c.broken(n, "the record of %s is not what is listed", m.Name)
 	}
 }

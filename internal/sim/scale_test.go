@@ -296,7 +296,7 @@ func (s *scale) heap() {
 		n.roster.Reserve(room)
 		n.Core.Merge(epoch, origin, states)
 		for _, x := range n.Core.Collect(new(swim.Effects)).Notices {
-			n.roster.Publish(x.Was, x.Node, c.places.IntN)
+			n.roster.Publish(x.Was, x.Node, c.positions.IntN)
 		}
 		n.Core.ForgetUpdates()
 	}

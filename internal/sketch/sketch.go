@@ -34,8 +34,8 @@ func (s Sketch) Remove(element uint64) { s.change(element, -1) }
 
 func (s Sketch) change(element uint64, count int16) {
 	check := checksum(element)
-	for w := (walk{state: element}); w.place < len(s); w.next() {
-		s[w.place].add(Symbol{element, check, count})
+	for w := (walk{state: element}); w.position < len(s); w.next() {
+		s[w.position].add(Symbol{element, check, count})
 	}
 }
 
@@ -70,9 +70,9 @@ func (s Sketch) Decode() (elements []uint64, ok bool) {
 		}
 		elements = append(elements, found.Sum)
 		found.Count = -found.Count
-		for w := (walk{state: found.Sum}); w.place < len(s); w.next() {
-			s[w.place].add(found)
-			todo = append(todo, w.place)
+		for w := (walk{state: found.Sum}); w.position < len(s); w.next() {
+			s[w.position].add(found)
+			todo = append(todo, w.position)
 		}
 	}
 	for _, left := range s {
@@ -107,8 +107,8 @@ func Needed(elements int) int {
 
 // walk visits the symbols that hold one element, from symbol 0 on.
 type walk struct {
-	place int
-	state uint64 // of a SplitMix64 generator that begins at the element
+	position int
+	state    uint64 // of a SplitMix64 generator that begins at the element
 }
 
 // next jumps over the symbols without the element (section 4.2 of the paper). The arithmetic has no product
@@ -116,8 +116,8 @@ type walk struct {
 func (w *walk) next() {
 	w.state += 0x9e3779b97f4a7c15
 	u := float64(Mix(w.state)>>11+1) / (1 << 53) // 0 < u ≤ 1
-	jump := math.Ceil((float64(w.place) + 1.5) * (1/math.Sqrt(u) - 1))
-	w.place += int(min(max(jump, 1), 1<<30))
+	jump := math.Ceil((float64(w.position) + 1.5) * (1/math.Sqrt(u) - 1))
+	w.position += int(min(max(jump, 1), 1<<30))
 }
 
 func checksum(element uint64) uint32 { return uint32(Mix(element + 1)) }

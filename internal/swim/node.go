@@ -96,9 +96,9 @@ func (n *Node) SetVersions(vsn []byte) {
 // allocates 96 for it.
 type Record struct {
 	Node
-	ip    [net.IPv4len]byte // where Addr points for IPv4; this saves an allocation
-	Flags uint8             // the KnownFlags that the member has announced
-	place [3]byte           // read with Place; only the Roster uses it
+	ip       [net.IPv4len]byte // where Addr points for IPv4; this saves an allocation
+	Flags    uint8             // the KnownFlags that the member has announced
+	position [3]byte           // read with Place; only the Roster uses it
 }
 
 // Copy returns a copy that is in no Roster, and may be changed until it is published.

@@ -24,21 +24,21 @@ type Backlog struct {
 // BacklogLong is how many notices wait before the Backlog merges further ones.
 const BacklogLong = 1024
 
-// Place is where a notice stands among others.
-type Place struct {
+// Position is where a notice stands among others.
+type Position struct {
 	Number uint64 // grows from notice to notice
 	After  uint64 // the shell waits for this mark before it tells users; the Backlog only keeps it
 }
 
 type queued struct {
 	Notice
-	Place
+	Position
 }
 
 // change is what has happened to a member since the queue was full. seen and now are never
 // both nil, because then users would need no notice.
 type change struct {
-	Place
+	Position
 	name       string
 	seen       *Record      // what users see, or nil
 	left       *Record      // if the member has left or died since: how
@@ -56,9 +56,9 @@ func (b *Backlog) Changes() int { return b.members + len(b.changes) }
 
 // Push adds a notice. It returns false if the notice takes no place of its own, because
 // it was merged, or left out. Conflicts and round trips are left out when many wait.
-func (b *Backlog) Push(n *Notice, at Place) bool {
+func (b *Backlog) Push(n *Notice, position Position) bool {
 	if len(b.changes) == 0 && len(b.queue)-b.head < BacklogLong {
-		b.queue = append(b.queue, queued{*n, at})
+		b.queue = append(b.queue, queued{*n, position})
 		if n.Kind.ChangesList() {
 			b.members++
 		}
@@ -74,7 +74,7 @@ func (b *Backlog) Push(n *Notice, at Place) bool {
 		}
 		return false
 	}
-	c := &change{Place: at, name: n.Node.Name}
+	c := &change{Position: position, name: n.Node.Name}
 	if n.Was != nil && n.Was.State < Dead {
 		c.seen = n.Was
 	}
@@ -99,14 +99,14 @@ func (c *change) add(n *Notice) {
 }
 
 // Oldest returns the place of the notice that Next returns.
-func (b *Backlog) Oldest() (at Place, ok bool) {
+func (b *Backlog) Oldest() (at Position, ok bool) {
 	switch {
 	case b.head < len(b.queue):
-		return b.queue[b.head].Place, true
+		return b.queue[b.head].Position, true
 	case b.first != nil:
-		return b.first.Place, true
+		return b.first.Position, true
 	}
-	return Place{}, false
+	return Position{}, false
 }
 
 // Next takes out the oldest notice. ok is false if none waits.

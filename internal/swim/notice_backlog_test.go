@@ -80,7 +80,7 @@ func TestNoticesAddUpToTheMembers(t *testing.T) {
 				i := rng.IntN(len(members))
 				n := members[i].change(rng, fmt.Sprint(i))
 				for _, n := range []Notice{{Kind: NoticeConflict, Node: n.Node}, n}[rng.IntN(2):] {
-					if b.Push(&n, Place{Number: number + 1}) {
+					if b.Push(&n, Position{Number: number + 1}) {
 						number++
 					}
 				}
@@ -123,7 +123,7 @@ func TestNoticesAreToldOneByOneWhileFewWait(t *testing.T) {
 	var want []Notice
 	for range 10 * BacklogLong {
 		n := member.change(rng, "a")
-		b.Push(&n, Place{})
+		b.Push(&n, Position{})
 		want = append(want, n)
 		if len(want) < BacklogLong && rng.IntN(2) == 0 {
 			continue

@@ -12,18 +12,18 @@ type Roster struct {
 // member is removed from the list. was is nil or not listed if users did not see the
 // member before. random(k) returns a number below k.
 func (r *Roster) Publish(was, n *Record, random func(int) int) {
-	listed := was != nil && was.Place() != 0
+	listed := was != nil && was.Position() != 0
 	switch gone := n.State == Dead || n.State == Left; {
 	case gone && listed:
 		last := len(r.Nodes) - 1
-		r.put(was.Place(), r.record(last))
+		r.put(was.Position(), r.record(last))
 		r.Nodes[last] = nil
 		r.Nodes = r.Nodes[:last]
-		was.setPlace(0)
+		was.setPosition(0)
 	case gone:
 	case listed:
-		r.put(was.Place(), n)
-		was.setPlace(0)
+		r.put(was.Position(), n)
+		was.setPosition(0)
 	default:
 		// A new member gets a random position, because many programs contact the first
 		// member of the list, and should not all contact the same one.
@@ -38,19 +38,21 @@ func (r *Roster) Publish(was, n *Record, random func(int) int) {
 func (r *Roster) Reserve(n int) { r.Nodes = Reserved(r.Nodes, n) }
 
 // put lists n at a place.
-func (r *Roster) put(place int, n *Record) {
-	r.Nodes[place-1] = &n.Node
-	n.setPlace(place)
+func (r *Roster) put(position int, n *Record) {
+	r.Nodes[position-1] = &n.Node
+	n.setPosition(position)
 }
 
 // record returns the Record whose first field is the node at index i.
 func (r *Roster) record(i int) *Record { return (*Record)(unsafe.Pointer(r.Nodes[i])) }
 
-// Place returns the index of the record in its Roster + 1, or 0 if no roster has it.
-func (r *Record) Place() int { return int(r.place[0]) | int(r.place[1])<<8 | int(r.place[2])<<16 }
+// Position returns the index of the record in its Roster + 1, or 0 if no roster has it.
+func (r *Record) Position() int {
+	return int(r.position[0]) | int(r.position[1])<<8 | int(r.position[2])<<16
+}
 
-func (r *Record) setPlace(place int) {
-	r.place = [3]byte{byte(place), byte(place >> 8), byte(place >> 16)}
+func (r *Record) setPosition(position int) {
+	r.position = [3]byte{byte(position), byte(position >> 8), byte(position >> 16)}
 }
 
 // Reserved returns list with room for n entries. It leaves the list alone if append would

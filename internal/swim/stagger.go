@@ -21,19 +21,19 @@ import (
 // that have acted doubles with each step. So if the result spreads within a step, at most 2·few nodes act on average. And a node
 // that hears no result, because it alone has the reason, waits log2(crowd/few) steps at most.
 func Stagger(rng *rand.Rand, nodes, few int, step time.Duration) time.Duration {
-	return time.Duration(math.Log2(1+drawPlace(rng, nodes, few)/float64(few)) * float64(step))
+	return time.Duration(math.Log2(1+drawPosition(rng, nodes, few)/float64(few)) * float64(step))
 }
 
 // Spread is Stagger where a result may never come. After the first few, one node acts in each gap on average.
 func Spread(rng *rand.Rand, nodes, few int, gap time.Duration) time.Duration {
-	return time.Duration(drawPlace(rng, nodes, few) * float64(gap))
+	return time.Duration(drawPosition(rng, nodes, few) * float64(gap))
 }
 
 // AmongFirst reports whether this node is one of the few that act at once.
-func AmongFirst(rng *rand.Rand, nodes, few int) bool { return drawPlace(rng, nodes, few) == 0 }
+func AmongFirst(rng *rand.Rand, nodes, few int) bool { return drawPosition(rng, nodes, few) == 0 }
 
-// drawPlace returns how far this node stands behind the first few.
-func drawPlace(rng *rand.Rand, nodes, few int) float64 {
+// drawPosition returns how far this node stands behind the first few.
+func drawPosition(rng *rand.Rand, nodes, few int) float64 {
 	if nodes <= few {
 		return 0
 	}

@@ -62,7 +62,7 @@ func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
 				continue
 			}
 		}
-		at := swim.Place{Number: q.progress.Last() + 1}
+		at := swim.Position{Number: q.progress.Last() + 1}
 		if n.Kind == swim.NoticeLeave && n.Node.Name != b.name {
 			at.After = b.messages.progress.Last() // see wait.Progress
 			b.Startup.AllowMessages()

@@ -61,9 +61,9 @@ func (c call) String() string {
 // After Stop has been called, Call runs nothing and returns false. The caller must hold no lock
 // that a method of the node needs.
 func (l *Life) Call(method, about string, began time.Time, f func()) bool {
-	place, ok := l.enterCall(method, about, began)
+	slot, ok := l.enterCall(method, about, began)
 	if ok {
-		defer l.leaveCall(place)
+		defer l.leaveCall(slot)
 		f()
 	}
 	return ok
@@ -95,7 +95,7 @@ func (l *Life) SlowQueries() uint64 { return l.slowQueries.Load() }
 // ends when it does, so that the log does not take them for one that blocks.
 func (l *Life) Checks() uint32 { return l.callbacks.checks.Load() }
 
-func (l *Life) enterCall(method, about string, began time.Time) (place int, ok bool) {
+func (l *Life) enterCall(method, about string, began time.Time) (slot int, ok bool) {
 	c := &l.callbacks
 	if !c.Enter() {
 		return 0, false
@@ -104,25 +104,25 @@ func (l *Life) enterCall(method, about string, began time.Time) (place int, ok b
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if last := len(c.free) - 1; last >= 0 {
-		place, c.free = c.free[last], c.free[:last]
+		slot, c.free = c.free[last], c.free[:last]
 	} else {
-		place = len(c.running)
+		slot = len(c.running)
 		c.running = append(c.running, call{})
 	}
-	c.running[place] = call{method: method, about: about, began: began}
+	c.running[slot] = call{method: method, about: about, began: began}
 	if !c.watched {
 		c.watched = true
 		c.timer.Reset(blockedCheck)
 	}
-	return place, true
+	return slot, true
 }
 
-func (l *Life) leaveCall(place int) {
+func (l *Life) leaveCall(slot int) {
 	c := &l.callbacks
 	c.mu.Lock()
-	ended := c.running[place]
-	c.running[place] = call{}
-	c.free = append(c.free, place)
+	ended := c.running[slot]
+	c.running[slot] = call{}
+	c.free = append(c.free, slot)
 	c.mu.Unlock()
 	if ended.named && !l.closing.Load() {
 		l.log.Write(logs.Returned, ended, time.Since(ended.began))

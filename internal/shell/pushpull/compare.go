@@ -151,11 +151,11 @@ func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser fu
 // answerTurn answers one message of the dialer, and reports whether another one may follow. It holds a place
 // for push/pulls only during this turn, because silent dialers would otherwise use the places up.
 func (e *Exchanger) answerTurn(c *stream.Conn, delta *core.DeltaSync, in *Remote) (goesOn bool, err error) {
-	leave, err := c.TakePushPullPlace()
+	release, err := c.AcquirePushPullSlot()
 	if err != nil {
 		return false, err
 	}
-	defer leave()
+	defer release()
 	out, sync, err := e.respond(delta, in)
 	if err != nil {
 		c.AnswerError(err)

@@ -170,7 +170,7 @@ func ReadState(c *stream.Conn) (_ *Remote, err error) {
 func readStates(c *stream.Conn, n int, s *Remote) error {
 	for i := range n {
 		if i == stream.LargeStates {
-			if err := c.TakePlace(); err != nil {
+			if err := c.AcquireSlot(); err != nil {
 				return err
 			}
 		}

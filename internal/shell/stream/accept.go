@@ -205,15 +205,15 @@ func drain(conn net.Conn, drained chan<- struct{}) {
 	io.Copy(io.Discard, io.LimitReader(conn, maxFrame))
 }
 
-// TakePushPullPlace takes a place for a request that has arrived, or answers that there is none. Streams on
+// AcquirePushPullSlot takes a place for a request that has arrived, or answers that there is none. Streams on
 // which nothing arrives must not use up the places.
-func (c *Conn) TakePushPullPlace() (leave func(), err error) {
-	place := c.streams.limits.pushPulls.TryTake(c.conn, sourceOf(c.conn))
-	if place == nil {
+func (c *Conn) AcquirePushPullSlot() (release func(), err error) {
+	slot := c.streams.limits.pushPulls.TryTake(c.conn, sourceOf(c.conn))
+	if slot == nil {
 		c.AnswerError(errTooManyPushPulls)
 		return nil, errTooManyPushPulls
 	}
-	return func() { c.streams.limits.pushPulls.Leave(place) }, nil
+	return func() { c.streams.limits.pushPulls.Leave(slot) }, nil
 }
 
 var errTooManyPushPulls = errors.New("too many push/pulls in progress")

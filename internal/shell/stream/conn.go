@@ -49,13 +49,13 @@ const (
 type Conn struct {
 	streams *Streams
 	conn    net.Conn
-	buf     []byte             // received or decrypted, and not taken yet; never overwritten
-	held    int                // bytes of the allocation that buf is a part of
-	read    int                // bytes received in all
-	all     bool               // buf holds the whole rest of the frame, which was encrypted or compressed
-	own     bool               // this node opened the stream
-	sealed  uint32             // bytes of the last encrypted frame
-	place   *streamlimit.Place // for a large frame, or nil
+	buf     []byte            // received or decrypted, and not taken yet; never overwritten
+	held    int               // bytes of the allocation that buf is a part of
+	read    int               // bytes received in all
+	all     bool              // buf holds the whole rest of the frame, which was encrypted or compressed
+	own     bool              // this node opened the stream
+	sealed  uint32            // bytes of the last encrypted frame
+	slot    *streamlimit.Slot // for a large frame, or nil
 	frames  envelope.Frames
 	behind  []byte // in version 2: the bytes that were read beyond the last frame
 
@@ -177,7 +177,7 @@ func (c *Conn) decompress() error {
 	c.streams.report.Meter.ReportCompression(meter.DecompressAttempts, envelope.AlgorithmName(packed.Algo))
 	size := wire.DecompressedLen(packed)
 	if size > largeFrame {
-		if err := c.TakePlace(); err != nil {
+		if err := c.AcquireSlot(); err != nil {
 			return err
 		}
 	}
@@ -333,7 +333,7 @@ func (c *Conn) more(want int) error {
 		return envelope.ErrFrameTooLarge
 	}
 	if c.read >= cmp.Or(c.limit, largeFrame) {
-		if err := c.TakePlace(); err != nil {
+		if err := c.AcquireSlot(); err != nil {
 			return err
 		}
 	}
@@ -342,8 +342,8 @@ func (c *Conn) more(want int) error {
 	n, err := readSome(c.conn, c.buf[len(c.buf):cap(c.buf)])
 	c.buf = c.buf[:len(c.buf)+n]
 	c.read += n
-	if c.place != nil {
-		c.places().Received(c.place, n)
+	if c.slot != nil {
+		c.slots().Received(c.slot, n)
 	}
 	if n > 0 {
 		return nil
@@ -366,29 +366,29 @@ func (c *Conn) makeRoom(want int) {
 		}
 	}
 	size += chunk
-	if c.place == nil {
+	if c.slot == nil {
 		size = min(size, 2*cmp.Or(c.limit, largeFrame))
 	}
 	c.buf = append(make([]byte, 0, size), c.buf...)
 	c.held = cap(c.buf)
 }
 
-// places returns the places for large frames on streams like this one.
-func (c *Conn) places() *streamlimit.Places {
+// slots returns the places for large frames on streams like this one.
+func (c *Conn) slots() *streamlimit.Slots {
 	if c.own {
 		return &c.streams.limits.ownLarge
 	}
 	return &c.streams.limits.large
 }
 
-// TakePlace waits for a place, unless c has one.
-func (c *Conn) TakePlace() error {
-	if c.place != nil {
+// AcquireSlot waits for a place, unless c has one.
+func (c *Conn) AcquireSlot() error {
+	if c.slot != nil {
 		return nil
 	}
-	c.place = c.places().Take(c.streams.life.Context(), c.conn, sourceOf(c.conn), c.streams.settings.Timeout())
+	c.slot = c.slots().Take(c.streams.life.Context(), c.conn, sourceOf(c.conn), c.streams.settings.Timeout())
 	switch {
-	case c.place != nil:
+	case c.slot != nil:
 		return nil
 	case c.streams.life.Context().Err() != nil:
 		return context.Cause(c.streams.life.Context())
@@ -399,9 +399,9 @@ func (c *Conn) TakePlace() error {
 
 // Release gives back the place. The bytes of the frame may still be used.
 func (c *Conn) Release() {
-	if c.place != nil {
-		c.places().Leave(c.place)
-		c.place = nil
+	if c.slot != nil {
+		c.slots().Leave(c.slot)
+		c.slot = nil
 	}
 }
 

@@ -22,10 +22,10 @@ var (
 	AbandonWire = abandonWire
 )
 
-func (c *Conn) BytesRead() int              { return c.read }
-func (c *Conn) BufferSize() int             { return cap(c.buf) }
-func (c *Conn) Place() *streamlimit.Place   { return c.place }
-func (c *Conn) Places() *streamlimit.Places { return c.places() }
+func (c *Conn) BytesRead() int             { return c.read }
+func (c *Conn) BufferSize() int            { return cap(c.buf) }
+func (c *Conn) Place() *streamlimit.Slot   { return c.slot }
+func (c *Conn) Places() *streamlimit.Slots { return c.slots() }
 
 func (s *Streams) TakeUserMessage(c *Conn) (func(), error) {
 	return s.takeUserMessage(c, wire.TypeUser)

@@ -34,32 +34,32 @@ const (
 	maxStreamPings = 256
 
 	// A frame of more than largeFrame bytes, or with more than LargeStates node states,
-	// takes one of largePlaces places, because one such frame can need 200 MB of memory. An
+	// takes one of largeSlots places, because one such frame can need 200 MB of memory. An
 	// encrypted frame needs the place from largeSealed bytes on, because its sender may not have the
 	// key. On a stream that others opened the frame keeps its place until it has been merged, and one
-	// host has largePlacesPerSource. The streams that this node opened have as many places of their
+	// host has largeSlotsPerSource. The streams that this node opened have as many places of their
 	// own, and keep them only until the frame has been read.
-	largeFrame           = 256 << 10
-	largeSealed          = 64 << 10
-	LargeStates          = 2048
-	largePlaces          = 8
-	largePlacesPerSource = 2
+	largeFrame          = 256 << 10
+	largeSealed         = 64 << 10
+	LargeStates         = 2048
+	largeSlots          = 8
+	largeSlotsPerSource = 2
 )
 
 // streamLimits counts the streams in progress.
 type streamLimits struct {
 	inbound   atomic.Int32 // at most maxStreams
 	bySource  sourceLimit
-	pings     atomic.Int32       // at most maxStreamPings
-	pushPulls streamlimit.Places // push/pulls that others began
-	large     streamlimit.Places // large frames on streams that others opened
-	ownLarge  streamlimit.Places // large frames on streams that this node opened
+	pings     atomic.Int32      // at most maxStreamPings
+	pushPulls streamlimit.Slots // push/pulls that others began
+	large     streamlimit.Slots // large frames on streams that others opened
+	ownLarge  streamlimit.Slots // large frames on streams that this node opened
 }
 
 func (l *streamLimits) init() {
-	l.pushPulls = streamlimit.Places{Most: maxPushPulls, PerSource: maxPushPulls, Spare: sparePushPulls}
-	l.large = streamlimit.Places{Most: largePlaces, PerSource: largePlacesPerSource}
-	l.ownLarge = streamlimit.Places{Most: largePlaces, PerSource: largePlaces}
+	l.pushPulls = streamlimit.Slots{Most: maxPushPulls, PerSource: maxPushPulls, Spare: sparePushPulls}
+	l.large = streamlimit.Slots{Most: largeSlots, PerSource: largeSlotsPerSource}
+	l.ownLarge = streamlimit.Slots{Most: largeSlots, PerSource: largeSlots}
 }
 
 // sourceLimit counts the streams in progress by the host that they come from.

@@ -165,7 +165,7 @@ func (c *coordinator) addDepartures(change *state.Change) (staying, asking []*pr
 	for _, p := range c.processes {
 		switch {
 		case !p.member:
-			if c.asksForPlace(p) && c.mayJoin(p) {
+			if c.wantsToJoin(p) && c.mayJoin(p) {
 				asking = append(asking, p)
 			}
 		case p.leaving:
@@ -179,8 +179,8 @@ func (c *coordinator) addDepartures(change *state.Change) (staying, asking []*pr
 	return staying, asking
 }
 
-// asksForPlace reports whether a process outside the view has lately asked to join it.
-func (c *coordinator) asksForPlace(p *process) bool {
+// wantsToJoin reports whether a process outside the view has lately asked to join it.
+func (c *coordinator) wantsToJoin(p *process) bool {
 	return p.ready && !p.leaving && c.now-p.heard < applicantSilence(c.lease())
 }
 

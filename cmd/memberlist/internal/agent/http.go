@@ -106,7 +106,7 @@ func (a *Agent) serve(l net.Listener, h http.Handler) {
 	if l == nil {
 		return
 	}
-	places := make(chan struct{}, maxConnections)
+	slots := make(chan struct{}, maxConnections)
 	s := &http.Server{
 		Handler: http.MaxBytesHandler(h, maxRequest), MaxHeaderBytes: maxRequest, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
 		ErrorLog:    slog.NewLogLogger(a.log.Handler(), slog.LevelWarn),
@@ -115,12 +115,12 @@ func (a *Agent) serve(l net.Listener, h http.Handler) {
 			switch state {
 			case http.StateNew: // Serve accepts no other connection during this call
 				select {
-				case places <- struct{}{}:
+				case slots <- struct{}{}:
 				case <-a.ctx.Done():
 				}
 			case http.StateClosed:
 				select {
-				case <-places:
+				case <-slots:
 				case <-a.ctx.Done():
 				}
 			}

@@ -29,10 +29,10 @@ func checkValue(flag, own, value string, attached bool) error {
 }
 
 // checkStray refuses a word that is no flag, but may be meant to bring a key. Its error does not quote the word.
-func checkStray(place int, word string) error {
+func checkStray(position int, word string) error {
 	word = usertext.Value(word)
 	if keyFlag.MatchString("-"+word) || usertext.LooksLikeKey(word) || strings.HasSuffix(word, ".json") {
-		return fmt.Errorf("argument %d looks like a key or its flag, or like a file of settings, but belongs to no flag; a flag begins with a plain dash, and stands before --", place)
+		return fmt.Errorf("argument %d looks like a key or its flag, or like a file of settings, but belongs to no flag; a flag begins with a plain dash, and stands before --", position)
 	}
 	return nil
 }

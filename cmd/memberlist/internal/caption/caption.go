@@ -40,16 +40,16 @@ func Shorten(names []string, width int) []string {
 func shorten(words []string, others [][]string, width int) string {
 	kept := make([]bool, len(words))
 	for rivals := others; len(rivals) > 0; {
-		place := rarest(words, kept, rivals)
-		if place < 0 {
+		position := rarest(words, kept, rivals)
+		if position < 0 {
 			break
 		}
-		kept[place] = true
-		rivals = slices.DeleteFunc(slices.Clone(rivals), func(rival []string) bool { return !hasAt(rival, place, words[place]) })
+		kept[position] = true
+		rivals = slices.DeleteFunc(slices.Clone(rivals), func(rival []string) bool { return !hasAt(rival, position, words[position]) })
 	}
 	short := joinKept(words, kept)
-	for place := rarest(words, kept, others); place >= 0; place = rarest(words, kept, others) {
-		kept[place] = true
+	for position := rarest(words, kept, others); position >= 0; position = rarest(words, kept, others) {
+		kept[position] = true
 		longer := joinKept(words, kept)
 		if utf8.RuneCountInString(longer) > width {
 			break
@@ -59,23 +59,23 @@ func shorten(words []string, others [][]string, width int) string {
 	return short
 }
 
-func hasAt(words []string, place int, word string) bool {
-	return place < len(words) && words[place] == word
+func hasAt(words []string, position int, word string) bool {
+	return position < len(words) && words[position] == word
 }
 
 // rarest returns the place of the word, not yet kept, that the fewest others have in the same place, or -1.
 func rarest(words []string, kept []bool, others [][]string) int {
 	best := -1
 	fewest := len(others) + 1
-	for place, word := range words {
+	for position, word := range words {
 		uses := 0
 		for _, other := range others {
-			if hasAt(other, place, word) {
+			if hasAt(other, position, word) {
 				uses++
 			}
 		}
-		if !kept[place] && uses < fewest {
-			best, fewest = place, uses
+		if !kept[position] && uses < fewest {
+			best, fewest = position, uses
 		}
 	}
 	return best

@@ -18,18 +18,18 @@ const (
 	errTooMany refusal = "Too many clients"
 )
 
-// places counts up to MaxClients connections.
-type places struct{ taken atomic.Int32 }
+// slots counts up to MaxClients connections.
+type slots struct{ taken atomic.Int32 }
 
-func (p *places) take() bool {
+func (p *slots) acquire() bool {
 	if p.taken.Add(1) > MaxClients {
-		p.leave()
+		p.release()
 		return false
 	}
 	return true
 }
 
-func (p *places) leave() { p.taken.Add(-1) }
+func (p *slots) release() { p.taken.Add(-1) }
 
 // WarnOfLimit logs that a client is refused, because there are too many of what.
 func (s *Server) WarnOfLimit(client net.Addr, what string, limit int) {

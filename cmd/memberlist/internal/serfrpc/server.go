@@ -54,7 +54,7 @@ type Server struct {
 	OpenLog    func(ctx context.Context, level string) (<-chan status.Event, error) // Topic is the level
 	Handlers   func() []hooks.Handler                                               // for "stats"; may be nil
 
-	greeting, admitted places // for connections before and after the handshake and the key
+	greeting, admitted slots // for connections before and after the handshake and the key
 
 	mu      sync.Mutex
 	clients map[*client]int      // those that have asked for events, and how many each has missed
@@ -69,7 +69,7 @@ type client struct {
 	loops sync.WaitGroup  // readLoop and the goroutines of streams, which end with ctx
 
 	greeted, authorized bool
-	place               *places // Server.greeting or Server.admitted
+	slot                *slots // Server.greeting or Server.admitted
 
 	events  chan serf.Event // from Publish; nil before subscribe
 	records chan record     // from the goroutines of streams
@@ -112,7 +112,7 @@ func (s *Server) serveConn(ctx context.Context, conn net.Conn) {
 	c, err := s.accept(conn)
 	if err == nil {
 		err = c.serve(ctx)
-		c.place.leave()
+		c.slot.release()
 		s.mu.Lock()
 		delete(s.clients, c)
 		s.mu.Unlock()
@@ -124,24 +124,24 @@ func (s *Server) serveConn(ctx context.Context, conn net.Conn) {
 }
 
 func (s *Server) accept(conn net.Conn) (*client, error) {
-	if !s.greeting.take() {
+	if !s.greeting.acquire() {
 		s.WarnOfLimit(conn.RemoteAddr(), "connections in their handshake", MaxClients)
 		return nil, errTooMany
 	}
 	return &client{
-		Server: s, conn: conn, authorized: s.AuthKey == "", place: &s.greeting,
+		Server: s, conn: conn, authorized: s.AuthKey == "", slot: &s.greeting,
 		records: make(chan record), streams: map[uint64]*stream{}, queries: map[uint64]*serf.Query{},
 	}, nil
 }
 
 // admit lets a client stay that has sent its handshake and its key.
 func (c *client) admit() error {
-	if !c.admitted.take() {
+	if !c.admitted.acquire() {
 		c.WarnOfLimit(c.conn.RemoteAddr(), "clients", MaxClients)
 		return errTooMany
 	}
-	c.place.leave()
-	c.place = &c.admitted
+	c.slot.release()
+	c.slot = &c.admitted
 	c.conn.SetReadDeadline(time.Time{})
 	return nil
 }
@@ -254,7 +254,7 @@ func (c *client) handle(r request) (err error) {
 	default:
 		body, err = command.run(c, r)
 	}
-	if c.greeted && c.authorized && c.place == &c.greeting {
+	if c.greeted && c.authorized && c.slot == &c.greeting {
 		err = c.admit()
 	}
 	sendErr := c.send(r.seq, body, err)

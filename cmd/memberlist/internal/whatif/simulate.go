@@ -99,15 +99,15 @@ func (c Cluster) Simulate(r Run) (Result, error) {
 
 	var failures []failure
 	var paused, healthy []*sim.Node
-	for place, i := range rng.Perm(c.Members) {
+	for position, i := range rng.Perm(c.Members) {
 		switch f := (sim.Fault{Verb: "crash", Nodes: []int{i}}); {
-		case place < r.Kill+r.Silence:
-			if place < r.Kill {
+		case position < r.Kill+r.Silence:
+			if position < r.Kill {
 				f.Verb = "kill"
 			}
 			simulation.Schedule(f)
 			failures = append(failures, failure{name: simulation.Nodes[i].Name})
-		case place < r.Kill+r.Silence+r.Pause:
+		case position < r.Kill+r.Silence+r.Pause:
 			f.Verb = "pause"
 			f.Word = "stopped"
 			f.Lasts = r.PauseFor

@@ -12,20 +12,20 @@ import (
 	"github.com/swimguard/memberlist/internal/rate"
 )
 
-// Places is a fixed number of places, each for one stream. A slow stream loses its place when
+// Slots is a fixed number of places, each for one stream. A slow stream loses its place when
 // another stream waits.
-type Places struct {
+type Slots struct {
 	Most      int // in all
 	PerSource int // for the streams from one host; unknown hosts have no limit
 	Spare     int // beyond Most, one each for known hosts that have no place
 
 	mu      sync.Mutex // leaf
-	taken   []*Place
-	waiting []*Place
+	taken   []*Slot
+	waiting []*Slot
 }
 
-// Place belongs to one stream.
-type Place struct {
+// Slot belongs to one stream.
+type Slot struct {
 	source   netip.Addr
 	conn     net.Conn
 	received rate.Window   // bytes
@@ -33,25 +33,25 @@ type Place struct {
 }
 
 const (
-	// placeLasts is how long a stream keeps its place for certain. After that it loses the
-	// place to one that waits, if the other end has sent less than placeBytes since.
-	placeLasts = time.Second
-	placeBytes = 64 << 10
+	// slotWindow is how long a stream keeps its place for certain. After that it loses the
+	// place to one that waits, if the other end has sent less than minSlotBytes since.
+	slotWindow   = time.Second
+	minSlotBytes = 64 << 10
 )
 
-// slow reports whether less than placeBytes arrived in the last second that was counted, or
+// slow reports whether less than minSlotBytes arrived in the last second that was counted, or
 // nothing has arrived for a second or longer.
-func (t *Place) slow(now time.Time) bool {
+func (t *Slot) slow(now time.Time) bool {
 	counted := now.Sub(t.received.Since)
-	trickles := counted >= placeLasts && t.received.Count < placeBytes
-	silent := counted >= 2*placeLasts
+	trickles := counted >= slotWindow && t.received.Count < minSlotBytes
+	silent := counted >= 2*slotWindow
 	return trickles || silent
 }
 
 // TryTake returns a place, or nil if there is none. In that case it closes a slow stream, so
 // that there is one soon.
-func (p *Places) TryTake(conn net.Conn, source netip.Addr) *Place {
-	t := &Place{source: source, conn: conn}
+func (p *Slots) TryTake(conn net.Conn, source netip.Addr) *Slot {
+	t := &Slot{source: source, conn: conn}
 	p.mu.Lock()
 	ok := p.give(t)
 	p.mu.Unlock()
@@ -64,8 +64,8 @@ func (p *Places) TryTake(conn net.Conn, source netip.Addr) *Place {
 
 // Take waits for a place. It returns nil if there is none before the timeout, or before ctx
 // ends.
-func (p *Places) Take(ctx context.Context, conn net.Conn, source netip.Addr, timeout time.Duration) *Place {
-	t := &Place{source: source, conn: conn, given: make(chan struct{})}
+func (p *Slots) Take(ctx context.Context, conn net.Conn, source netip.Addr, timeout time.Duration) *Slot {
+	t := &Slot{source: source, conn: conn, given: make(chan struct{})}
 	p.mu.Lock()
 	if p.give(t) {
 		p.mu.Unlock()
@@ -76,7 +76,7 @@ func (p *Places) Take(ctx context.Context, conn net.Conn, source netip.Addr, tim
 
 	deadline := time.NewTimer(timeout)
 	defer deadline.Stop()
-	check := time.NewTicker(placeLasts / 8)
+	check := time.NewTicker(slotWindow / 8)
 	defer check.Stop()
 	for {
 		select {
@@ -95,7 +95,7 @@ func (p *Places) Take(ctx context.Context, conn net.Conn, source netip.Addr, tim
 }
 
 // give makes t a taken place if there is room. The caller holds p.mu.
-func (p *Places) give(t *Place) bool {
+func (p *Slots) give(t *Slot) bool {
 	most := p.Most
 	has := p.takenBy(t.source)
 	if has == 0 && t.source.IsValid() {
@@ -110,7 +110,7 @@ func (p *Places) give(t *Place) bool {
 }
 
 // takenBy returns how many places a host has. The caller holds p.mu.
-func (p *Places) takenBy(source netip.Addr) (n int) {
+func (p *Slots) takenBy(source netip.Addr) (n int) {
 	for _, t := range p.taken {
 		if t.source == source && source.IsValid() {
 			n++
@@ -120,11 +120,11 @@ func (p *Places) takenBy(source netip.Addr) (n int) {
 }
 
 // closeSlow closes a slow stream whose place t could have.
-func (p *Places) closeSlow(t *Place) {
+func (p *Slots) closeSlow(t *Slot) {
 	now := time.Now()
 	p.mu.Lock()
 	own := p.takenBy(t.source) >= p.PerSource // then t can only have a place of its own host
-	i := slices.IndexFunc(p.taken, func(other *Place) bool { return other.slow(now) && (!own || other.source == t.source) })
+	i := slices.IndexFunc(p.taken, func(other *Slot) bool { return other.slow(now) && (!own || other.source == t.source) })
 	var slow net.Conn
 	if i >= 0 {
 		slow = p.taken[i].conn
@@ -136,20 +136,20 @@ func (p *Places) closeSlow(t *Place) {
 }
 
 // Received counts bytes that arrived on the stream of a place.
-func (p *Places) Received(t *Place, n int) {
+func (p *Slots) Received(t *Slot, n int) {
 	now := time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	t.received.Renew(now, placeLasts)
+	t.received.Renew(now, slotWindow)
 	t.received.Count += n
 }
 
 // Leave gives back a place, or ends the wait for one. The next place goes to the host with the
 // fewest streams here, so that a host with many delays no other.
-func (p *Places) Leave(t *Place) {
+func (p *Slots) Leave(t *Slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	is := func(other *Place) bool { return other == t }
+	is := func(other *Slot) bool { return other == t }
 	p.taken = slices.DeleteFunc(p.taken, is)
 	p.waiting = slices.DeleteFunc(p.waiting, is)
 	if len(p.waiting) == 0 {
@@ -159,8 +159,8 @@ func (p *Places) Leave(t *Place) {
 	for _, other := range slices.Concat(p.taken, p.waiting) {
 		streams[other.source]++
 	}
-	slices.SortStableFunc(p.waiting, func(a, b *Place) int { return streams[a.source] - streams[b.source] })
-	p.waiting = slices.DeleteFunc(p.waiting, func(next *Place) bool {
+	slices.SortStableFunc(p.waiting, func(a, b *Slot) int { return streams[a.source] - streams[b.source] })
+	p.waiting = slices.DeleteFunc(p.waiting, func(next *Slot) bool {
 		if !p.give(next) {
 			return false
 		}
@@ -170,7 +170,7 @@ func (p *Places) Leave(t *Place) {
 }
 
 // Len returns how many places are taken.
-func (p *Places) Len() int {
+func (p *Slots) Len() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.taken)

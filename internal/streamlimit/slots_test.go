@@ -11,8 +11,8 @@ import (
 // R93 (consul#4511): large push/pulls wait for a place.
 func TestLargeFramesAreFew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := Places{Most: 2, PerSource: 2}
-		take := func(ctx context.Context, timeout time.Duration) *Place {
+		p := Slots{Most: 2, PerSource: 2}
+		take := func(ctx context.Context, timeout time.Duration) *Slot {
 			return p.Take(ctx, nil, netip.Addr{}, timeout)
 		}
 		first, second := take(t.Context(), 0), take(t.Context(), 0)
