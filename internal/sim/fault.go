@@ -198,8 +198,8 @@ func (c *Cluster) applyToPair(f Fault, n, to *Node) (undo func()) {
 // applyToAll is apply for the verbs that name no node.
 func (c *Cluster) applyToAll(f Fault) (undo func()) {
 	if f.Verb == "limit" {
-		c.limitProcessor(f.Share / 1000 * float64(len(c.Nodes)))
-		return func() { c.limitProcessor(0) }
+		c.limitCPU(f.Share / 1000 * float64(len(c.Nodes)))
+		return func() { c.limitCPU(0) }
 	}
 	link := c.Net.Default()
 	switch f.Verb {
@@ -216,20 +216,20 @@ func (c *Cluster) applyToAll(f Fault) (undo func()) {
 	return func() { c.Net.SetDefault(c.options.Link) }
 }
 
-// limitProcessor lets all nodes share a number of cores. 0 ends the limit.
-func (c *Cluster) limitProcessor(cores float64) {
+// limitCPU lets all nodes share a number of cores. 0 ends the limit.
+func (c *Cluster) limitCPU(cores float64) {
 	all := make([]int, len(c.Nodes))
 	for i := range all {
 		all[i] = i
 	}
-	c.Net.LimitProcessor(cores, all...)
+	c.Net.LimitCPU(cores, all...)
 }
 
 // calm ends all faults at once. Nodes that do not run stay down.
 func (c *Cluster) calm() {
 	c.quiet = c.Net.Now() + 10*time.Second // a wrong belief may outlive its cause by some seconds
 	c.Net.Heal()
-	c.limitProcessor(0)
+	c.limitCPU(0)
 	c.options.Link = LocalLink // faults that end later restore this link
 	c.Net.SetDefault(LocalLink)
 	for _, n := range c.Nodes {

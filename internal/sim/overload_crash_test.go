@@ -25,10 +25,10 @@ func TestProtectionEndsWithTheOverload(t *testing.T) {
 	} {
 		for seed := range uint64(runsOf(2, 20)) {
 			c := warmCluster(nodes, seed, LocalLink, nil)
-			c.limitProcessor(idle / 20)
+			c.limitCPU(idle / 20)
 			c.Run(10 * time.Second)
 			const rest = 10 * time.Second // of the overload
-			c.After(rest, func() { c.limitProcessor(0) })
+			c.After(rest, func() { c.limitCPU(0) })
 			took := c.untilAllKnow(t, tt.end, c.randomNodes(victims)) - rest
 			t.Logf("%s, seed %d: all know %v after the overload", tt.how, seed, took)
 			if took > tt.most {
@@ -69,7 +69,7 @@ func TestCrashCostsLittleMoreThanALeave(t *testing.T) {
 	for _, cores := range []float64{0, idleCores(nodes)} {
 		costOf := func(end func(*Cluster, *Node)) float64 {
 			c := warmCluster(nodes, 1, LocalLink, nil)
-			c.limitProcessor(cores)
+			c.limitCPU(cores)
 			return c.cost(end)
 		}
 		leave, kill := costOf((*Cluster).leave), costOf((*Cluster).kill)

@@ -15,7 +15,7 @@ import (
 func idleCores(nodes int) float64 {
 	const lasts = 20 * time.Second
 	c := warmCluster(nodes, 0, LocalLink, nil)
-	c.limitProcessor(1000)
+	c.limitCPU(1000)
 	c.Run(lasts)
 	return float64(c.Net.Work()) / float64(lasts)
 }
@@ -61,7 +61,7 @@ func TestOverloadEndsByItself(t *testing.T) {
 	squeeze := func(nodes int, seed uint64, idle float64) *Cluster {
 		c := warmCluster(nodes, seed, LocalLink, nil)
 		c.forbidDeaths()
-		c.limitProcessor(idle / 5)
+		c.limitCPU(idle / 5)
 		c.Run(10 * time.Second)
 		return c
 	}
@@ -88,7 +88,7 @@ func TestOverloadEndsByItself(t *testing.T) {
 		var took []time.Duration
 		for seed := range uint64(runsOf(1, 20)) {
 			c := tt.begin(tt.nodes, seed, idle)
-			c.limitProcessor(tt.margin * idle)
+			c.limitCPU(tt.margin * idle)
 			d := c.untilIdle(tt.most)
 			if d > tt.most {
 				t.Errorf("%s, %d members, margin %v, seed %d: not idle after %v; %d events wait", tt.what, tt.nodes, tt.margin, seed, tt.most, c.Net.Waiting())

@@ -61,7 +61,7 @@ const maxHeld = 4096
 
 type node struct {
 	down, paused, timersStop bool
-	limited                  bool // see LimitProcessor
+	limited                  bool // see LimitCPU
 
 	port       Port
 	address    uint32 // increased by Restart with a new address
@@ -103,7 +103,7 @@ type Network struct {
 	stats Stats
 
 	zoneLatency time.Duration // see SetZoneLatency
-	processor   processor
+	cpu         sharedCPU
 }
 
 // New returns a network with this number of running nodes. All pairs of nodes have the

@@ -16,18 +16,18 @@ const (
 	idleCost   = 80 * time.Microsecond // in addition if the processor was idle, because a thread must wake up
 )
 
-// processor is the one processor that nodes can share.
-type processor struct {
+// sharedCPU is the one processor that nodes can share.
+type sharedCPU struct {
 	cores   float64 // the limit
 	free    int64   // when it can begin the next event
 	waiting []int32 // slots, in order
 	work    time.Duration
 }
 
-// LimitProcessor lets these nodes share a number of cores, usually a small part of one. The call replaces the
+// LimitCPU lets these nodes share a number of cores, usually a small part of one. The call replaces the
 // last one. Other nodes compute in no time, and so do all if cores is 0.
-func (n *Network) LimitProcessor(cores float64, nodes ...int) {
-	n.processor.cores, n.processor.free = cores, n.now
+func (n *Network) LimitCPU(cores float64, nodes ...int) {
+	n.cpu.cores, n.cpu.free = cores, n.now
 	for i := range n.nodes {
 		n.nodes[i].limited = false
 	}
@@ -37,17 +37,17 @@ func (n *Network) LimitProcessor(cores float64, nodes ...int) {
 }
 
 // Work returns how much time of one core the nodes under a limit have used so far.
-func (n *Network) Work() time.Duration { return n.processor.work }
+func (n *Network) Work() time.Duration { return n.cpu.work }
 
 // Waiting returns how many events wait for the processor.
-func (n *Network) Waiting() int { return len(n.processor.waiting) }
+func (n *Network) Waiting() int { return len(n.cpu.waiting) }
 
 // charge keeps the processor busy because a node handles an event of this kind, or sends its message.
 func (n *Network) charge(node int, kind Kind, size int) {
 	if kind == Mark || !n.nodes[node].limited {
 		return
 	}
-	p := &n.processor
+	p := &n.cpu
 	cost := streamCost
 	switch kind {
 	case Wake:
@@ -66,7 +66,7 @@ func (n *Network) charge(node int, kind Kind, size int) {
 
 // nextSlot moves the clock to the next event that need not wait any longer, and returns its slot.
 func (n *Network) nextSlot() (slot int32, ok bool) {
-	p := &n.processor
+	p := &n.cpu
 	for {
 		if len(p.waiting) > 0 && (len(n.queue.heap) == 0 || p.free <= n.queue.heap[0].at) {
 			slot, p.waiting = p.waiting[0], p.waiting[1:]

@@ -10,7 +10,7 @@ const slowCores = 0.001
 
 func TestEventsWaitForASharedProcessor(t *testing.T) {
 	n := New(1, 4, steady(5*ms))
-	n.LimitProcessor(slowCores, 1, 2)
+	n.LimitCPU(slowCores, 1, 2)
 	n.Send(0, 1, nil)
 	n.Send(0, 2, nil)
 	n.Send(0, 3, nil)
@@ -25,7 +25,7 @@ func TestEventsWaitForASharedProcessor(t *testing.T) {
 
 func TestSendingTakesProcessorTime(t *testing.T) {
 	n := New(1, 2, steady(5*ms))
-	n.LimitProcessor(slowCores, 0)
+	n.LimitCPU(slowCores, 0)
 	n.Send(0, 1, []byte("a"))
 	n.Open(0, 1, 1, 1000, time.Second)
 	n.WakeAt(0, ms)
@@ -34,7 +34,7 @@ func TestSendingTakesProcessorTime(t *testing.T) {
 
 func TestWaitingEventsEndWithTheirProcessOrHappenWhenTheLimitEnds(t *testing.T) {
 	n := New(1, 3, steady(5*ms))
-	n.LimitProcessor(slowCores, 1, 2)
+	n.LimitCPU(slowCores, 1, 2)
 	n.Send(0, 1, nil)
 	n.Send(0, 1, nil)
 	n.WakeAt(1, 6*ms)
@@ -44,6 +44,6 @@ func TestWaitingEventsEndWithTheirProcessOrHappenWhenTheLimitEnds(t *testing.T) 
 		t.Errorf("%d events wait, want 3", got)
 	}
 	n.Crash(1)
-	n.LimitProcessor(0)
+	n.LimitCPU(0)
 	check(t, n, "10ms wake 2")
 }
