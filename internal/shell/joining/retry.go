@@ -104,9 +104,9 @@ func (j *Joiner) worthJoining(d swim.Dial, all []swim.Endpoint) iter.Seq[swim.En
 				j.NotFound(d, at, a.err)
 				continue
 			}
-			var putOff bool
-			j.driver.Step(func(s *core.Core, now time.Time) { putOff = s.PutOffSeed(now, d.ID) })
-			if putOff {
+			var postponed bool
+			j.driver.Step(func(s *core.Core, now time.Time) { postponed = s.PostponeSeed(now, d.ID) })
+			if postponed {
 				return
 			}
 			if j.pushPull.IsOurs(d, at, a.table) && !yield(at) {

@@ -207,7 +207,7 @@ func (c *Core) shortenFinalProbe(now time.Time, sp *suspicion) {
 		return
 	}
 	c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
-	sp.putOffLeft = min(sp.putOffLeft, c.p.ProbeInterval) // enough to read a refutation that waits in the socket
+	sp.extensionLeft = min(sp.extensionLeft, c.p.ProbeInterval) // enough to read a refutation that waits in the socket
 }
 
 // onAck ends a final probe because the member has answered a ping, and lets its
@@ -229,7 +229,7 @@ func (c *Core) restartSuspicion(now time.Time, m *member, answered time.Time) {
 		sp.spared++
 	}
 	if sp.refused {
-		sp.putOffLeft = maxPutOff * sp.min // see shortenFinalProbe
+		sp.extensionLeft = maxExtensions * sp.min // see shortenFinalProbe
 	}
 	if sp.check != nil {
 		sp.check.end(c)

@@ -91,11 +91,11 @@ func (all dials) healThrough(host netip.Addr) bool {
 	return false
 }
 
-// PutOffSeed follows the answer to a read of a table. It reports whether that dial is for a seed, and must end because
+// PostponeSeed follows the answer to a read of a table. It reports whether that dial is for a seed, and must end because
 // other nodes join the seed first.
-func (c *Core) PutOffSeed(now time.Time, id swim.DialID) bool {
+func (c *Core) PostponeSeed(now time.Time, id swim.DialID) bool {
 	d := c.dials[id]
-	return d != nil && d.kind == swim.DialSeed && c.heal.PutOffSeed(now, d.began, d.to.Host)
+	return d != nil && d.kind == swim.DialSeed && c.heal.PostponeSeed(now, d.began, d.to.Host)
 }
 
 // Recognize decides whether the shell exchanges tables with the node whose table a dial has read. With Peek, that

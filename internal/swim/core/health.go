@@ -171,8 +171,8 @@ func (c *Core) extendDeadlines(now time.Time, lost time.Duration) {
 				c.startProbe(now, m)
 			}
 		}
-		if f := r.leaveCheck; f != nil && f.putOff < maxPutOff {
-			f.putOff++
+		if f := r.leaveCheck; f != nil && f.extensions < maxExtensions {
+			f.extensions++
 			f.expires = now.Add(c.p.ProbeTimeout)
 			c.timers.Set(now, &f.timer, f.expires)
 		}
@@ -180,11 +180,11 @@ func (c *Core) extendDeadlines(now time.Time, lost time.Duration) {
 		case sp == nil:
 		case sp.finalProbe != nil:
 			sp.finalProbe.streamAt = time.Time{} // or a verdict would take the time away again
-			c.timers.Set(now, &sp.timer, sp.putOff(now, sp.timer.At(), lost))
+			c.timers.Set(now, &sp.timer, sp.extend(now, sp.timer.At(), lost))
 		default:
 			// Confirmations can still shorten the suspicion, but not below the time that is given back.
 			notBefore := now.Add(min(lost, sp.min))
-			if end := sp.putOff(now, sp.deadline(), lost); end.Before(notBefore) {
+			if end := sp.extend(now, sp.deadline(), lost); end.Before(notBefore) {
 				notBefore = end
 			}
 			sp.notBefore = swim.MaxTime(sp.notBefore, notBefore)

@@ -13,7 +13,7 @@ func TestASuspicionIsPutOffWithinBounds(t *testing.T) {
 	s.suspect(now, accused, suspectMsg{incarnation: 1, from: s.p.Name})
 	sp := detailsOf(accused).suspicion
 	due, deafFor := sp.deadline(), time.Second
-	for i := 1; i <= 2*maxPutOff*int(sp.min/deafFor); i++ {
+	for i := 1; i <= 2*maxExtensions*int(sp.min/deafFor); i++ {
 		now := sp.deadline()
 		makeDeaf(s, now, deafFor)
 		suspicionTimer{accused}.onTimer(s, now)
@@ -21,7 +21,7 @@ func TestASuspicionIsPutOffWithinBounds(t *testing.T) {
 			t.Fatalf("a deaf node ends a suspicion at %v, due at %v", sp.timer.At(), now)
 		}
 		s.observeReception(now)
-		if got, want := sp.deadline().Sub(due), min(time.Duration(i)*deafFor, maxPutOff*sp.min); got != want {
+		if got, want := sp.deadline().Sub(due), min(time.Duration(i)*deafFor, maxExtensions*sp.min); got != want {
 			t.Fatalf("deaf for %d times %v, the suspicion was put off by %v, want %v", i, deafFor, got, want)
 		}
 		if err := s.CheckAt(now); err != nil {

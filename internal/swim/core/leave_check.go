@@ -44,11 +44,11 @@ import (
 type leaveCheck struct {
 	acksOnly
 	ping
-	member  *member
-	expires time.Time
-	listed  bool // it comes from another node's table
-	putOff  int  // how often extendDeadlines has moved expires; a process that keeps pausing must still believe the message
-	exit    exitCheck
+	member     *member
+	expires    time.Time
+	listed     bool // it comes from another node's table
+	extensions int  // how often extendDeadlines has moved expires; a process that keeps pausing must still believe the message
+	exit       exitCheck
 
 	gossipWaits bool // see passLeaveOn
 }

@@ -33,14 +33,14 @@ type suspicion struct {
 	declaredBy   string   // the name of that member; may be empty
 
 	// The timeout.
-	start      time.Time // when the timeout began
-	min, max   time.Duration
-	k          int           // confirmations that shorten the timeout to min
-	extra      int           // further confirmations that shorten it to capped
-	capped     time.Duration // 0: min is the shortest
-	notAfter   time.Time     // zero, or the end that a deathCheck has set
-	notBefore  time.Time     // the suspicion does not end before this time: see putOff
-	putOffLeft time.Duration // by how much it may still be put off
+	start         time.Time // when the timeout began
+	min, max      time.Duration
+	k             int           // confirmations that shorten the timeout to min
+	extra         int           // further confirmations that shorten it to capped
+	capped        time.Duration // 0: min is the shortest
+	notAfter      time.Time     // zero, or the end that a deathCheck has set
+	notBefore     time.Time     // the suspicion does not end before this time: see extensions
+	extensionLeft time.Duration // by how much it may still be put off
 
 	// Pings to the accused: see remind and finalProbe.
 	remindAt   time.Time
@@ -63,7 +63,7 @@ func newSuspicion(p *swim.Params, now time.Time, accuser string, n, live int) *s
 	if p.CanConfirm(live) {
 		sp.k, sp.min, sp.extra, sp.capped = p.Confirmations(n)
 	}
-	sp.putOffLeft = maxPutOff * sp.min
+	sp.extensionLeft = maxExtensions * sp.min
 	return sp
 }
 
@@ -93,21 +93,21 @@ func (c *Core) remind(now time.Time, m *member) {
 // loss half of them fail, and a suspicion among 64 members has time for 18.
 const remindIntervals = 2
 
-// maxPutOff limits by how much a suspicion can be put off in all, in shortest timeouts.
+// maxExtensions limits by how much a suspicion can be put off in all, in shortest timeouts.
 // Without it, a node that hears one stray packet now and then would never notice that all
 // others have crashed. A leave message is put off that many times.
-const maxPutOff = 2
+const maxExtensions = 2
 
-// putOff returns the new end of a suspicion that was to end at the time end. This node
+// extend returns the new end of a suspicion that was to end at the time end. This node
 // could not hear a refutation for the time lost, so it keeps listening for as long, but
 // no longer than the shortest timeout.
-func (s *suspicion) putOff(now, end time.Time, lost time.Duration) time.Time {
+func (s *suspicion) extend(now, end time.Time, lost time.Duration) time.Time {
 	end = swim.MaxTime(now, end)
-	more := min(now.Add(min(lost, s.min)).Sub(end), s.putOffLeft)
+	more := min(now.Add(min(lost, s.min)).Sub(end), s.extensionLeft)
 	if more <= 0 {
 		return end
 	}
-	s.putOffLeft -= more
+	s.extensionLeft -= more
 	return end.Add(more)
 }
 

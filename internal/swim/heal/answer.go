@@ -74,14 +74,14 @@ func (h *Search) TryAnswered(now time.Time) (dials []swim.Dial) {
 	return dials
 }
 
-// PutOffSeed follows the answer of a seed to the attempt that began at that time. It reports whether this node leaves
+// PostponeSeed follows the answer of a seed to the attempt that began at that time. It reports whether this node leaves
 // the push/pull to its next attempt. That one does not wait again, because the seed may be behind a slow link.
 //
 // A seed with a round trip of over 0.1 s looks like one that was frozen, so it can be found some
 // seconds later than a near one.
-func (h *Search) PutOffSeed(now, began time.Time, arg string) bool {
+func (h *Search) PostponeSeed(now, began time.Time, arg string) bool {
 	s := h.seedOf(arg)
-	if s == nil || s.putOff || !h.isLate(now, began) {
+	if s == nil || s.postponed || !h.isLate(now, began) {
 		return false
 	}
 	wait := swim.Stagger(h.rng, h.others(), 1, h.step())

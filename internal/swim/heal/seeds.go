@@ -68,7 +68,7 @@ type seed struct {
 	delay     time.Duration // before that attempt, without the random part
 	forgot    string        // a resident that is alive here and does not know this node: see Forgotten
 	dialing   bool
-	putOff    bool // the last attempt has ended with PutOffSeed
+	postponed bool // the last attempt has ended with PostponeSeed
 	justLost  bool // a resident has gone since the last attempt, so all members want to try
 	occupied  bool // the last attempt has found a member
 	mayRun    bool // the last attempt since a resident went has failed, and not at a closed port
@@ -363,8 +363,8 @@ func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 func (h *Search) SeedTried(now time.Time, arg string, ok bool) {
 	if s := h.seedOf(arg); s != nil {
 		s.dialing = false
-		s.putOff = !ok && !s.due.IsZero() // only PutOffSeed plans during an attempt
-		if s.putOff {
+		s.postponed = !ok && !s.due.IsZero() // only PostponeSeed plans during an attempt
+		if s.postponed {
 			return
 		}
 		s.occupied, s.forgot = ok, ""
