@@ -38,9 +38,9 @@ const (
 type Logger struct {
 	Layer string // in place of "memberlist"; may be set before the first line
 
-	out    *log.Logger
-	slog   slog.Handler // if not nil, used instead of out
-	ration ration
+	out     *log.Logger
+	slog    slog.Handler // if not nil, used instead of out
+	limiter rateLimiter
 
 	waiting atomic.Int32 // lines that the program's log has not taken yet
 
@@ -50,7 +50,7 @@ type Logger struct {
 // New returns a logger that writes to the first argument that is not nil, and to
 // standard error if all are.
 func New(structured *slog.Logger, lines *log.Logger, output io.Writer) *Logger {
-	l := &Logger{Layer: "memberlist", ration: newRation()}
+	l := &Logger{Layer: "memberlist", limiter: newRateLimiter()}
 	l.BelongTo(new(problem.List))
 	switch {
 	case structured != nil:
@@ -77,7 +77,7 @@ func (l *Logger) Write(line *Line, values ...any) {
 	if l.slog != nil && !l.slog.Enabled(context.Background(), line.Level) {
 		return
 	}
-	if l.ration.allow(time.Now(), line, values) {
+	if l.limiter.allow(time.Now(), line, values) {
 		l.write(line.Level, line, values)
 	}
 }
@@ -85,7 +85,7 @@ func (l *Logger) Write(line *Line, values ...any) {
 // FlushSuppressed writes how many lines were left out, of each kind, and not reported
 // yet. The Memberlist calls it now and then, and at its end with final.
 func (l *Logger) FlushSuppressed(final bool) {
-	for i, n := range l.ration.takeSuppressed(time.Now(), final) {
+	for i, n := range l.limiter.takeSuppressed(time.Now(), final) {
 		if n > 0 {
 			l.write(min(All[i].Level, suppressed.Level), suppressed, []any{n, All[i].Message})
 		}
@@ -137,7 +137,7 @@ func (l *Logger) write(level slog.Level, line *Line, values []any) {
 func (l *Logger) writeAsync(line *Line, write func()) {
 	if l.waiting.Add(1) > maxWaiting {
 		l.waiting.Add(-1)
-		l.ration.suppress(line)
+		l.limiter.suppress(line)
 		return
 	}
 	done := make(chan struct{})

@@ -247,7 +247,7 @@ func TestALastingStateIsNotRepeatedForTheSameSubject(t *testing.T) {
 
 func TestSubjectsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRation()
+		r := newRateLimiter()
 		for i := range 3 * maxSubjects {
 			r.allow(time.Now(), NoPackets, []any{fmt.Sprint(i)})
 			time.Sleep(Repeat / maxSubjects / 2)
@@ -286,7 +286,7 @@ func TestALogThatBlocksHoldsUpNobody(t *testing.T) {
 		if n := l.waiting.Load(); n != 0 {
 			t.Errorf("%d lines wait", n)
 		}
-		if n := l.ration.takeSuppressed(time.Now(), true)[AckLate.index]; n != Burst-maxWaiting {
+		if n := l.limiter.takeSuppressed(time.Now(), true)[AckLate.index]; n != Burst-maxWaiting {
 			t.Errorf("%d lines are counted as suppressed", n)
 		}
 	})

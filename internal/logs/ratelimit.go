@@ -33,8 +33,8 @@ const (
 // rare one. These values are words of this library, and never come from the network.
 var topicAttrs = []string{"event", "reason", "advice", "query", "callback"}
 
-// ration limits the rate of lines, because other nodes can cause most lines at any rate.
-type ration struct {
+// rateLimiter limits the rate of lines, because other nodes can cause most lines at any rate.
+type rateLimiter struct {
 	mu       sync.Mutex              // leaf
 	quotas   map[int]*quota          // by Line.index, of the lines written so far
 	subjects map[uint64]rate.Limiter // by Line.about
@@ -64,14 +64,14 @@ func (q *quota) limiter(topic string) *rate.Limiter {
 	return q.topics[topic]
 }
 
-func newRation() ration {
-	return ration{quotas: make(map[int]*quota), subjects: make(map[uint64]rate.Limiter)}
+func newRateLimiter() rateLimiter {
+	return rateLimiter{quotas: make(map[int]*quota), subjects: make(map[uint64]rate.Limiter)}
 }
 
 var seed = maphash.MakeSeed()
 
 // allow reports whether a line may be written now.
-func (r *ration) allow(now time.Time, line *Line, values []any) bool {
+func (r *rateLimiter) allow(now time.Time, line *Line, values []any) bool {
 	topic := line.topic(values)
 	about := uint64(0)
 	if line.atOnce > 0 {
@@ -102,7 +102,7 @@ func (r *ration) allow(now time.Time, line *Line, values []any) bool {
 }
 
 // suppress counts a line that was allowed but not written.
-func (r *ration) suppress(line *Line) {
+func (r *rateLimiter) suppress(line *Line) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if q := r.quotas[line.index]; q != nil {
@@ -112,7 +112,7 @@ func (r *ration) suppress(line *Line) {
 
 // remember notes that a line about a subject was written. If there are too many subjects it
 // forgets one, whose line may then come again too early.
-func (r *ration) remember(now time.Time, about uint64, subject rate.Limiter) {
+func (r *rateLimiter) remember(now time.Time, about uint64, subject rate.Limiter) {
 	if len(r.subjects) >= maxSubjects {
 		for key, old := range r.subjects {
 			if now.Sub(old.Next()) >= (eventsAtOnce-1)*Repeat { // forgetting old allows no extra line
@@ -160,7 +160,7 @@ func (l *Line) about(topic string, values []any) uint64 {
 
 // takeSuppressed returns, by Line.index, how many lines were left out since the last
 // summary, where that is at least Repeat ago or final is set.
-func (r *ration) takeSuppressed(now time.Time, final bool) []int {
+func (r *rateLimiter) takeSuppressed(now time.Time, final bool) []int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	counts := make([]int, len(All))

@@ -35,7 +35,7 @@ func TestNoKindOfEventUsesUpTheRationOfAnother(t *testing.T) {
 }
 
 func TestTopicsAreBounded(t *testing.T) {
-	r, now, allowed := newRation(), time.Now(), 0
+	r, now, allowed := newRateLimiter(), time.Now(), 0
 	for i := range 10 * maxTopics {
 		if r.allow(now, BadMessage, []any{fmt.Sprint(i)}) {
 			allowed++
