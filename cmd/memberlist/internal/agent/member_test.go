@@ -70,7 +70,7 @@ func TestStartLineNamesTheProtection(t *testing.T) {
 }
 
 func TestRehearsalAcceptsSeedsThatMayWork(t *testing.T) {
-	r := rehearsal{log: slog.New(slog.DiscardHandler)}
+	r := dryRun{log: slog.New(slog.DiscardHandler)}
 	for _, tt := range []struct {
 		found []string
 		err   error

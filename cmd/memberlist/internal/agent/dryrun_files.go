@@ -17,7 +17,7 @@ import (
 )
 
 // otherFiles tries the files that the agent makes or rewrites, beside the socket and the snapshot.
-func (r rehearsal) otherFiles() {
+func (r dryRun) otherFiles() {
 	if isMissing(r.identity.file) {
 		r.wouldFail(r.identity.cannotMake(mayMakeNew(r.identity.file)))
 	}
@@ -46,7 +46,7 @@ func (r rehearsal) otherFiles() {
 }
 
 // socketFile follows listenSocket.
-func (r rehearsal) socketFile() error {
+func (r dryRun) socketFile() error {
 	switch {
 	case r.socket == "off":
 	case r.socket != "":
@@ -78,7 +78,7 @@ func (r rehearsal) socketFile() error {
 	return nil
 }
 
-func (r rehearsal) mayListenIn(dir string) error {
+func (r dryRun) mayListenIn(dir string) error {
 	path := filepath.Join(dir, socketName(r.Config.Name)+".sock")
 	if isMissing(dir) {
 		return cmp.Or(mayMake(dir), checkSocketPath(path))
@@ -87,7 +87,7 @@ func (r rehearsal) mayListenIn(dir string) error {
 }
 
 // snapshot lets package serf open a copy of the snapshot.
-func (r rehearsal) snapshot() error {
+func (r dryRun) snapshot() error {
 	path := r.serf.conf.SnapshotPath
 	if path == "" || r.plain {
 		return nil

@@ -12,7 +12,7 @@ func TestRehearsalFailsIfNoHostCouldCreateTheMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.Config.SecretKey = []byte("short")
-	if warnings, err := o.Rehearse(); !strings.Contains(fmt.Sprint(err), "key") {
+	if warnings, err := o.DryRun(); !strings.Contains(fmt.Sprint(err), "key") {
 		t.Errorf("error %v, warnings %q", err, warnings)
 	}
 }
@@ -22,7 +22,7 @@ func TestRehearsalDoesNotWarnOfItsOwnShutdown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if warnings, err := o.Rehearse(); err != nil || strings.Contains(fmt.Sprint(warnings), "without a leave") {
+	if warnings, err := o.DryRun(); err != nil || strings.Contains(fmt.Sprint(warnings), "without a leave") {
 		t.Errorf("error %v, warnings %q", err, warnings)
 	}
 }

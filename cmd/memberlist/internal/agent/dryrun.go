@@ -18,17 +18,17 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// rehearsal is a start that keeps no port, changes no file and contacts no member, because the agent may be running.
-type rehearsal struct {
+// dryRun is a start that keeps no port, changes no file and contacts no member, because the agent may be running.
+type dryRun struct {
 	*Options
 	log *slog.Logger
 }
 
-// Rehearse finds what Load leaves to the start, in the words of the start. It returns an error only for what is wrong
+// DryRun finds what Load leaves to the start, in the words of the start. It returns an error only for what is wrong
 // on every host, for every user and at every moment, so that good settings pass beside the agent that runs with them.
-func (o *Options) Rehearse() (warnings []string, err error) {
+func (o *Options) DryRun() (warnings []string, err error) {
 	var mu sync.Mutex // the member of the rehearsal logs from its goroutines
-	r := rehearsal{o, slog.New(lineHandler{level: slog.LevelWarn, write: func(_ time.Time, _ slog.Level, text string) {
+	r := dryRun{o, slog.New(lineHandler{level: slog.LevelWarn, write: func(_ time.Time, _ slog.Level, text string) {
 		mu.Lock()
 		defer mu.Unlock()
 		text = strings.TrimPrefix(text, "agent: ")
@@ -53,7 +53,7 @@ func (o *Options) Rehearse() (warnings []string, err error) {
 }
 
 // wouldFail warns of an error, which may be nil, that would end a start on this host, by this user and now.
-func (r rehearsal) wouldFail(err error) {
+func (r dryRun) wouldFail(err error) {
 	if errors.Is(err, errAddrInUse) || errors.Is(err, errSocketInUse) {
 		r.log.Warn("the start would fail, unless it replaces the process that listens there: " + err.Error())
 	} else if err != nil {
@@ -62,7 +62,7 @@ func (r rehearsal) wouldFail(err error) {
 }
 
 // ports listens on each port for a moment.
-func (r rehearsal) ports() error {
+func (r dryRun) ports() error {
 	type use struct {
 		flag string
 		*net.TCPAddr
@@ -115,7 +115,7 @@ func tryPort(addr string, udpToo bool) error {
 }
 
 // member creates the member as the start does, but on any free port and without its files. So it knows no other member.
-func (r rehearsal) member() error {
+func (r dryRun) member() error {
 	try := func(ip string) error {
 		o := *r.Options
 		o.keyFile = ""
@@ -140,7 +140,7 @@ func (r rehearsal) member() error {
 }
 
 // seedFiles reads the files of a flag for seeds. It asks no name server, because its context has ended.
-func (r rehearsal) seedFiles(flag string, source seeds.Source, mustJoin bool) error {
+func (r dryRun) seedFiles(flag string, source seeds.Source, mustJoin bool) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	found, err := source(ctx)
@@ -154,7 +154,7 @@ func (r rehearsal) seedFiles(flag string, source seeds.Source, mustJoin bool) er
 }
 
 // warnUnlessDNS logs each of the joined errors of a source of seeds, except for the lookups, which a rehearsal does not make.
-func (r rehearsal) warnUnlessDNS(flag string, err error) {
+func (r dryRun) warnUnlessDNS(flag string, err error) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, part := range joined.Unwrap() {
 			r.warnUnlessDNS(flag, part)

@@ -54,7 +54,7 @@ func TestPrintConfigFindsWhatTheStartWould(t *testing.T) {
 		args, asSerf := strings.CutPrefix(args, "serf ")
 		o, err := load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off "+args), environment{}.lookup, asSerf)
 		if err == nil {
-			warnings, err = o.Rehearse()
+			warnings, err = o.DryRun()
 		}
 		if got := fmt.Sprint(warnings, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %q in it", args, got, want)
@@ -68,7 +68,7 @@ func rehearse(t *testing.T, args string) (*Options, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	warnings, err := o.Rehearse()
+	warnings, err := o.DryRun()
 	if err != nil {
 		t.Fatalf("%s: %v", args, err)
 	}
@@ -154,7 +154,7 @@ func TestPrintConfigRefusesADeviceAsSnapshot(t *testing.T) {
 	}
 	o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off -snapshot /dev/zero"), environment{}.lookup)
 	if err == nil {
-		_, err = o.Rehearse()
+		_, err = o.DryRun()
 	}
 	if !strings.Contains(fmt.Sprint(err), "not a regular file") {
 		t.Errorf("the error is %v", err)
@@ -175,7 +175,7 @@ func TestPrintConfigFindsLinksToNothing(t *testing.T) {
 		var warnings []string
 		o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off "+args), environment{}.lookup)
 		if err == nil {
-			warnings, err = o.Rehearse()
+			warnings, err = o.DryRun()
 		}
 		if got := fmt.Sprint(warnings, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %q in it", args, got, want)
