@@ -70,13 +70,13 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 		err := result.err
 		outcome := &outcomes[result.task.position[0]]
 		if err == nil && result.task.resolved {
-			resident := result.remote.ResidentAt(result.task.to)
+			seedNode := result.remote.SeedNodeAt(result.task.to)
 			err = j.pushPull.ValidateAndMerge(result.remote)
 			if err == nil {
 				within = j.inbox.TellJoined(ctx, within, result.remote.UserState())
 				joined++
 				j.report.Seeds.Tried(result.task.to.Addr, nil)
-				outcome.residents = append(outcome.residents, resident)
+				outcome.seedNodes = append(outcome.seedNodes, seedNode)
 				// Programs expect that Join counts this node's own address. But that address has brought no member.
 				if result.task.to.Addr != driver.NodeEndpoint(j.inbox.Self()).Addr {
 					outcome.answered = true

@@ -48,10 +48,10 @@ func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 	for to := range j.worthJoining(d, others) {
 		remote, err := j.pushPull.Exchange(j.life.Context(), to, true)
 		if err == nil {
-			resident := remote.ResidentAt(to)
+			seedNode := remote.SeedNodeAt(to)
 			err = j.pushPull.ValidateAndMerge(remote)
 			if err == nil {
-				j.driver.Step(func(s *core.Core, _ time.Time) { resident.Tell(s, d.To.Host) })
+				j.driver.Step(func(s *core.Core, _ time.Time) { seedNode.Tell(s, d.To.Host) })
 				j.RecordJoin(nil)
 				return j.inbox.UserState(remote.UserState(), true), true
 			}
@@ -153,7 +153,7 @@ func isDown(err error) bool {
 
 // seedOutcome is what Join has found at the addresses of one argument.
 type seedOutcome struct {
-	residents []pushpull.Resident
+	seedNodes []pushpull.SeedNode
 	answered  bool // another node has answered
 	refused   bool // a MergeDelegate has refused a join
 	failed    bool // a join has failed for another reason
@@ -170,7 +170,7 @@ func (j *Joiner) rememberSeeds(args []string, outcomes []seedOutcome) {
 	j.driver.Step(func(s *core.Core, now time.Time) {
 		s.RememberSeeds(now, seeds)
 		for i, o := range outcomes {
-			for _, r := range o.residents {
+			for _, r := range o.seedNodes {
 				r.Tell(s, args[i])
 			}
 			if o.refused && !o.answered && !o.failed {

@@ -134,11 +134,11 @@ func TestRecentSeedGetsTheNextFreeAttempt(t *testing.T) {
 func TestOldestResidentGoes(t *testing.T) {
 	h, now := loneSearch()
 	h.RememberSeeds(now, []swim.Seed{{Arg: "service"}})
-	for i := range 2 * maxResidents {
+	for i := range 2 * maxSeedNodes {
 		h.SeedReached("service", netip.AddrPortFrom(netip.IPv6Loopback(), uint16(i)), fmt.Sprint(i))
 	}
-	for i := range 2 * maxResidents {
-		if kept := h.seedOf("service").had(fmt.Sprint(i)); kept != (i >= maxResidents) {
+	for i := range 2 * maxSeedNodes {
+		if kept := h.seedOf("service").had(fmt.Sprint(i)); kept != (i >= maxSeedNodes) {
 			t.Errorf("resident %d is remembered: %v", i, kept)
 		}
 	}

@@ -42,9 +42,9 @@ func (h *Search) RenewTable(now time.Time, failures int) bool {
 	}
 	for i := range h.seeds {
 		s := &h.seeds[i]
-		there := slices.IndexFunc(s.residents, func(r resident) bool { return r.name != h.p.Name && !h.isAway(r) })
+		there := slices.IndexFunc(s.nodes, func(r seedNode) bool { return r.name != h.p.Name && !h.isAway(r) })
 		if there >= 0 && s.forgot == "" && now.Sub(s.active) < staleTime {
-			s.forgot = s.residents[there].name
+			s.forgot = s.nodes[there].name
 			h.expediteSeed(s)
 			h.PlanSeeds(now)
 			return true

@@ -168,8 +168,8 @@ func TestNewerSeedGoesFirstIfItCanBeTried(t *testing.T) {
 
 func TestForgettingOneMemberOfASeedKeepsTheOthers(t *testing.T) {
 	h, _ := loneSearch()
-	h.seeds = []seed{{Seed: swim.Seed{Answered: true}, residents: []resident{{name: "b"}, {name: "c"}}}}
-	if first, again, other := h.ForgetResident("b"), h.ForgetResident("b"), h.ForgetResident("c"); !first || again || !other {
+	h.seeds = []seed{{Seed: swim.Seed{Answered: true}, nodes: []seedNode{{name: "b"}, {name: "c"}}}}
+	if first, again, other := h.ForgetSeedNode("b"), h.ForgetSeedNode("b"), h.ForgetSeedNode("c"); !first || again || !other {
 		t.Errorf("found: %v, again %v, the other member %v", first, again, other)
 	}
 }

@@ -42,7 +42,7 @@ func (h *Search) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	lostAll := len(h.lost) > 0 && h.alone()
 	for i := range h.seeds {
 		s := &h.seeds[i]
-		for _, r := range s.residents {
+		for _, r := range s.nodes {
 			// A balancer that once led to this node does not show that the lost members are gone for good.
 			outdated := r.name == h.p.Name && !s.occupied && lostAll
 			if !r.advertised && !h.isAway(r) && !outdated {
@@ -58,8 +58,8 @@ func (h *Search) NoSeed() bool {
 	addrs := slices.Clip(h.listed)
 	for i := range h.seeds {
 		s := &h.seeds[i]
-		isThere := func(r resident) bool { return !h.isAway(r) && !h.hasMovedFrom(s, r) }
-		if slices.ContainsFunc(s.residents, isThere) || h.leadsToCluster(s) {
+		isThere := func(r seedNode) bool { return !h.isAway(r) && !h.hasMovedFrom(s, r) }
+		if slices.ContainsFunc(s.nodes, isThere) || h.leadsToCluster(s) {
 			return false
 		}
 		addrs = append(addrs, s.Addr)
@@ -77,7 +77,7 @@ func (h *Search) NoSeed() bool {
 
 // hasMovedFrom reports whether s no longer leads to r, which must not be away. A member with a new
 // address is still behind its host name or balancer.
-func (h *Search) hasMovedFrom(s *seed, r resident) bool {
+func (h *Search) hasMovedFrom(s *seed, r seedNode) bool {
 	return s.Addr.IsValid() && r.advertised && h.table.Named(r.name).Addr() != r.at
 }
 

@@ -185,11 +185,11 @@ func (h *Search) Found(name string) bool {
 // of that name at the seeds where it was.
 func (h *Search) Forget(name string) bool {
 	wasSeed := h.seedOf(name) != nil
-	wasResident := h.ForgetResident(name)
+	wasSeedNode := h.ForgetSeedNode(name)
 	h.dropSeed(name)
 	h.forgetLeaver(name)
 	wasLost := h.Found(name)
-	return wasLost || wasSeed || wasResident
+	return wasLost || wasSeed || wasSeedNode
 }
 
 // expedite makes the pauses between pings to lost members short again.

@@ -46,7 +46,7 @@ func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, 
 	}
 
 	seeds := h.seedsAt(kind, to, peer.At.Addr)
-	if kind != swim.DialPushPull && isFormerResident(peer, seeds) {
+	if kind != swim.DialPushPull && isFormerSeedNode(peer, seeds) {
 		return true, false
 	}
 
@@ -69,8 +69,8 @@ func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, 
 	return false, h.foundNonMember(to, peer, seeds)
 }
 
-// isFormerResident reports whether the seen node has the name of a resident of these seeds.
-func isFormerResident(seen *swim.Sighting, seeds []*seed) bool {
+// isFormerSeedNode reports whether the seen node has the name of a resident of these seeds.
+func isFormerSeedNode(seen *swim.Sighting, seeds []*seed) bool {
 	itself := seen.Itself()
 	if itself == nil {
 		return false

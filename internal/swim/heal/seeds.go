@@ -34,8 +34,8 @@ const (
 	// and have not stayed unusually long.
 	maxSeeds = 256
 
-	// maxResidents is how many members are remembered for one host name.
-	maxResidents = 32
+	// maxSeedNodes is how many members are remembered for one host name.
+	maxSeedNodes = 32
 
 	// A seed at which no node answers is tried seedSpeedup times in a HealInterval. With the defaults the
 	// longest pause is 15 s, and an attempt takes up to 10 s. So a seed is found within 30 s of its start.
@@ -54,10 +54,10 @@ const (
 
 type seed struct {
 	swim.Seed
-	residents []resident
-	unnamed   netip.AddrPort // see SeedReachedUnnamed
-	active    time.Time      // joinTime begins here: when Join ended, or this node was alone last
-	since     time.Time      // HealFor begins here: when Join ended, or a resident went. Zero: the search has ended
+	nodes   []seedNode
+	unnamed netip.AddrPort // see SeedReachedUnnamed
+	active  time.Time      // joinTime begins here: when Join ended, or this node was alone last
+	since   time.Time      // HealFor begins here: when Join ended, or a resident went. Zero: the search has ended
 
 	given  time.Time     // to Join, for the first time
 	served time.Duration // from then until a resident last went: long for a fixed server, short for a pod
@@ -75,9 +75,9 @@ type seed struct {
 	nonMember bool // a non-member has been reported since a resident went
 }
 
-// resident is the node that was last found at one address of a seed. It may be this node. It
+// seedNode is the node that was last found at one address of a seed. It may be this node. It
 // advertises another address if the seed is a balancer, or is translated.
-type resident struct {
+type seedNode struct {
 	at         netip.AddrPort
 	name       string
 	advertised bool // at was its own address then
@@ -134,7 +134,7 @@ func (h *Search) SeedIsMember(arg string, at netip.AddrPort, name string) {
 		return
 	}
 	hasAnswered := m.RTT.Mean > 0
-	if hasAnswered || s.residentAt(at) == nil {
+	if hasAnswered || s.nodeAt(at) == nil {
 		h.settleAt(s, at, name)
 	}
 }
@@ -149,17 +149,17 @@ func (h *Search) SeedRefused(arg string) {
 // settleAt makes a node the resident at an address of s. If there is no room, it takes the place of the oldest that is gone.
 func (h *Search) settleAt(s *seed, at netip.AddrPort, name string) {
 	m := h.table.Named(name)
-	r := resident{at: at, name: name, advertised: m != nil && m.Addr() == at}
-	s.residents = slices.DeleteFunc(s.residents, func(old resident) bool { return old.at == r.at })
-	if len(s.residents) < maxResidents {
-		s.residents = append(s.residents, r)
-	} else if slices.ContainsFunc(s.residents, h.isAway) {
-		s.residents = append(dropOldest(s.residents, h.isAway), r)
+	r := seedNode{at: at, name: name, advertised: m != nil && m.Addr() == at}
+	s.nodes = slices.DeleteFunc(s.nodes, func(old seedNode) bool { return old.at == r.at })
+	if len(s.nodes) < maxSeedNodes {
+		s.nodes = append(s.nodes, r)
+	} else if slices.ContainsFunc(s.nodes, h.isAway) {
+		s.nodes = append(dropOldest(s.nodes, h.isAway), r)
 	}
 }
 
 func (h *Search) isDeserted(s seed) bool {
-	return !slices.ContainsFunc(s.residents, func(r resident) bool { return !h.isAway(r) })
+	return !slices.ContainsFunc(s.nodes, func(r seedNode) bool { return !h.isAway(r) })
 }
 
 // dropPlan cancels the next attempt at s. If PlanSeeds plans another, it takes the first pause.
@@ -172,18 +172,18 @@ func (s *seed) fades(now time.Time) bool { return now.Sub(s.since) > joinTime }
 
 func (s *seed) olderThan(other *seed) bool { return other.since.Sub(s.since) >= swim.LostTogether }
 
-func (s *seed) residentAt(at netip.AddrPort) *resident {
-	if i := slices.IndexFunc(s.residents, func(r resident) bool { return r.at == at }); i >= 0 {
-		return &s.residents[i]
+func (s *seed) nodeAt(at netip.AddrPort) *seedNode {
+	if i := slices.IndexFunc(s.nodes, func(r seedNode) bool { return r.at == at }); i >= 0 {
+		return &s.nodes[i]
 	}
 	return nil
 }
 
 func (s *seed) had(name string) bool {
-	return slices.ContainsFunc(s.residents, func(r resident) bool { return r.name == name })
+	return slices.ContainsFunc(s.nodes, func(r seedNode) bool { return r.name == name })
 }
 
-func (h *Search) isAway(r resident) bool {
+func (h *Search) isAway(r seedNode) bool {
 	m := h.table.Named(r.name)
 	return m == nil || m.Gone()
 }
@@ -212,15 +212,15 @@ func (h *Search) dropSeed(arg string) {
 	h.seeds = slices.DeleteFunc(h.seeds, func(s seed) bool { return s.Arg == arg })
 }
 
-// ForgetResident ends the search for a member that is gone at the seeds where it was, and reports whether there were any.
-func (h *Search) ForgetResident(name string) (found bool) {
-	if !h.isAway(resident{name: name}) {
+// ForgetSeedNode ends the search for a member that is gone at the seeds where it was, and reports whether there were any.
+func (h *Search) ForgetSeedNode(name string) (found bool) {
+	if !h.isAway(seedNode{name: name}) {
 		return false
 	}
 	for i := range h.seeds {
 		if s := &h.seeds[i]; s.Answered && s.had(name) {
 			found = true
-			s.residents = slices.DeleteFunc(s.residents, func(r resident) bool { return r.name == name })
+			s.nodes = slices.DeleteFunc(s.nodes, func(r seedNode) bool { return r.name == name })
 			if s.Addr.IsValid() {
 				s.since = time.Time{}
 			}
@@ -251,7 +251,7 @@ func (h *Search) howToTry(now time.Time, s *seed) (try, peek bool) {
 
 // mayLeadToMissing reports whether a node that is missing from the cluster may be at s.
 func (h *Search) mayLeadToMissing(s *seed) bool {
-	return !s.Answered || s.forgot != "" || slices.ContainsFunc(s.residents, h.isAway)
+	return !s.Answered || s.forgot != "" || slices.ContainsFunc(s.nodes, h.isAway)
 }
 
 // PlanSeeds gives each seed that is worth an attempt a time for it. As with lost members, the pauses double, and
@@ -387,7 +387,7 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 	alone := h.alone()
 	for i := range h.seeds {
 		s := &h.seeds[i]
-		if m.RTT.Mean > 0 && (s.Addr == at || s.residentAt(at) != nil) {
+		if m.RTT.Mean > 0 && (s.Addr == at || s.nodeAt(at) != nil) {
 			s.Answered = true
 			h.settleAt(s, at, m.Name())
 		}
