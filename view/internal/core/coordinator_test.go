@@ -98,7 +98,7 @@ func TestWhoIsAdmitted(t *testing.T) {
 				g.crashes["x"] = crash{until: g.now}
 				g.recordFailures([]string{"x"})
 			},
-			"on standby, to an empty view": func(g *group) { g.p["x"].standby, g.s.Members, g.s.Outgoing = true, nil, g.s.Seats },
+			"on standby, to an empty view": func(g *group) { g.p["x"].standby, g.s.Members, g.s.Outgoing = true, nil, g.s.VoterSet },
 		},
 		false: {
 			"not ready":                        func(g *group) { g.p["x"].ready = false },
@@ -264,12 +264,12 @@ func TestHowManyDrainingKeysAreAnnounced(t *testing.T) {
 
 // nextCommittee returns the names for which reseat proposes seats, or to whom it hands over.
 func (g *group) nextCommittee() (names string) {
-	g.co.reseat()
+	g.co.reconfigureVoters()
 	if heir := g.co.raft.BasicStatus().LeadTransferee; heir != 0 {
 		return "to " + g.voter.address(heir).Name
 	}
 	for _, e := range g.co.raft.Ready().Entries {
-		for _, s := range must(wire.DecodeEntry(unmarshal(e.GetData(), new(pb.ConfChangeV2)).GetContext())).Change.Seats {
+		for _, s := range must(wire.DecodeEntry(unmarshal(e.GetData(), new(pb.ConfChangeV2)).GetContext())).Change.VoterSet {
 			names += s.Name
 		}
 	}
@@ -333,7 +333,7 @@ func TestWhoGetsASeat(t *testing.T) {
 }
 
 func TestOnlyAHealthyVoterInheritsTheOffice(t *testing.T) {
-	outcomes(t, func(g *group) { g.s.Seats = g.s.Seats[:2] }, func(g *group) bool { return g.co.handOver() }, map[bool]when{
+	outcomes(t, func(g *group) { g.s.VoterSet = g.s.VoterSet[:2] }, func(g *group) bool { return g.co.handOver() }, map[bool]when{
 		true: {"healthy": asItIs},
 		false: {
 			"leaving":  depart("b"),
@@ -350,7 +350,7 @@ func TestNewProcessSharesASingleSeatWithAnOlderOne(t *testing.T) {
 		want       string
 	}{{0, testLease + 1, "ab"}, {0, testLease, ""}, {crashWindow * testLease, time.Hour, ""}} {
 		g := newGroup("ab")
-		g.s.Seats = g.s.Seats[:1]
+		g.s.VoterSet = g.s.VoterSet[:1]
 		g.now += tc.age
 		b := g.p["b"]
 		b.sent, b.renewedAt, b.heard = g.now+tc.older, g.now, g.now
@@ -384,7 +384,7 @@ func TestCoordinatorHandsOverWhenItsHeartbeatsBeginToGetLost(t *testing.T) {
 		leases           time.Duration
 	}{{10, 1, 2, 3, 2}, {10, 2, 1, 2, 2}, {10, 1, 5, 0, 1}, {8, 1, 2, 0, 2}} {
 		g := newGroup("abc")
-		g.co.heartbeats.sent(state.Seat{ID: 9}) // a former voter
+		g.co.heartbeats.sent(state.Voter{ID: 9}) // a former voter
 		ticks(g, tc.before, tc.before)
 		ticks(g, tc.byB, tc.byC)
 		if heir := g.co.raft.BasicStatus().LeadTransferee; heir != tc.heir || g.co.silenceLimit() != tc.leases*testLease {
@@ -500,7 +500,7 @@ func TestCoordinatorProposesOneEntryAtATimeAndOnlyWithAMajority(t *testing.T) {
 
 func TestCoordinatorNoticesItsLossAtTheNextTick(t *testing.T) {
 	g := newGroup("abc")
-	g.co.heartbeats.paths = []*path{{to: g.s.Seats[1], sent: 10}}
+	g.co.heartbeats.paths = []*path{{to: g.s.VoterSet[1], sent: 10}}
 	g.Run()
 	if limit := g.co.silenceLimit(); limit != 2*testLease {
 		t.Errorf("it expels after %v", limit)

@@ -10,7 +10,7 @@
 //	renewal.go      it grants leases
 //	settle.go       it says which view is settled
 //	cut.go          it proposes views; crashloop.go: without names that keep failing
-//	seats.go        it keeps the committee complete
+//	voterset.go        it keeps the committee complete
 //	lossy.go        it hands over if it loses most packets; members that do get no lease
 //	gate.go         which messages wait for a write
 //	rules.go        standby members and raised tokens, and how a group switches them on
@@ -68,13 +68,13 @@ func New(conf Config, wall time.Duration) (c *Core, err error) {
 	if f := conf.Stored; f != nil {
 		c.offset = f.Offset
 		c.floor = f.Floor
-		c.restored = f.Seat > 0
+		c.restored = f.VoterID > 0
 		c.self.Disk = f.Disk
 		if f.Epoch > 0 {
 			c.epoch, c.summary = f.Epoch, f.Summary
 		}
-		if f.Seat > 0 {
-			err = guard(func() { c.voter = newVoter(&c.node, f.Seat, storedLog(f)) })
+		if f.VoterID > 0 {
+			err = guard(func() { c.voter = newVoter(&c.node, f.VoterID, storedLog(f)) })
 		}
 	}
 	return c, err
@@ -121,11 +121,11 @@ func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 		c.gate.writing = new(c.currentFileState())
 		file = &wire.File{Name: c.self.Name, Disk: c.self.Disk, Epoch: c.epoch, Summary: c.summary, Offset: c.offset, Floor: c.floor}
 		if c.voter != nil {
-			file.Seat = c.voter.seat
+			file.VoterID = c.voter.id
 			c.voter.log.store(file)
 		}
 	}
-	if c.writeErr != nil && c.summary.Rev == 1 && c.summary.Seated(c.self.Disk) {
+	if c.writeErr != nil && c.summary.Rev == 1 && c.summary.IsVoter(c.self.Disk) {
 		c.outbox = nil // nobody may learn of an epoch that its founder could forget
 	}
 	return file, c.release()
@@ -160,7 +160,7 @@ func (c *Core) Wrote(err error) {
 }
 
 // NeedsPeers reports whether SetPeers matters now. A member with a lease and without a seat needs only the committee.
-func (c *Core) NeedsPeers() bool { return !c.member.served() || c.summary.Seated(c.self.Disk) }
+func (c *Core) NeedsPeers() bool { return !c.member.served() || c.summary.IsVoter(c.self.Disk) }
 
 // SetPeers takes the sorted names of the members that have a channel, with this one, and those that memberlist suspects. It keeps both.
 func (c *Core) SetPeers(names []string, suspects map[string]bool) {
@@ -194,10 +194,10 @@ func (c *Core) handleRaft(m *wire.Message) {
 		c.dropped++
 		return
 	}
-	if c.voter == nil || r.GetTo() > c.voter.seat {
+	if c.voter == nil || r.GetTo() > c.voter.id {
 		c.voter = newVoter(&c.node, r.GetTo(), emptyLog())
 	}
-	c.withVoter(func(v *voter) { v.handleRaft(r, state.Seat{ID: r.GetFrom(), Name: m.From, Disk: m.Disk}) })
+	c.withVoter(func(v *voter) { v.handleRaft(r, state.Voter{ID: r.GetFrom(), Name: m.From, Disk: m.Disk}) })
 }
 
 // withVoter calls f if this member can vote. Raft panics when a message contradicts its log, as after a file was

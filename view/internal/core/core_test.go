@@ -26,7 +26,7 @@ func TestWhichChangesAMemberStores(t *testing.T) {
 	}, map[bool]when{false: {"only the number": func(*group) { next.Number++ }}, true: {
 		"the size":            func(*group) { next.Size++ },
 		"the lease":           func(*group) { next.Lease *= 2 },
-		"the voters":          func(*group) { next.Seats = next.Seats[:1] },
+		"the voters":          func(*group) { next.VoterSet = next.VoterSet[:1] },
 		"an unwritten change": func(g *group) { g.dirty = true },
 	}})
 }

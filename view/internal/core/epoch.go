@@ -79,14 +79,14 @@ func (c *Core) adopt(epoch uint64, o *state.Summary) {
 // found begins an epoch with this member as its only voter. The first view waits for size members. No key has a
 // holder for one lease after that, because a member out of sight may have a lease of an earlier epoch.
 func (c *Core) found(size int) {
-	seat := state.Seat{ID: 1, Name: c.self.Name, Zone: c.self.Zone, Disk: c.self.Disk}
-	first := &state.State{Summary: state.Summary{Rev: 1, Size: size, Settings: c.self.Wants, Seats: []state.Seat{seat}}}
-	log := firstLog(&state.Machine{State: first, NextSeat: 2, Wait: max(first.Lease, c.summary.Lease), WaitFor: 1})
+	self := state.Voter{ID: 1, Name: c.self.Name, Zone: c.self.Zone, Disk: c.self.Disk}
+	first := &state.State{Summary: state.Summary{Rev: 1, Size: size, Settings: c.self.Wants, VoterSet: []state.Voter{self}}}
+	log := firstLog(&state.Machine{State: first, NextVoterID: 2, Wait: max(first.Lease, c.summary.Lease), WaitFor: 1})
 	// The random part tells two founders of one instant apart. The clock has passed it before the first token is used.
 	spread := c.rand.Uint64N(micros(epochSpread(first.Lease)))
 	aboveOldTokens := c.epoch + c.summary.Number + unknownViews
 	c.adopt(max(micros(c.wall), aboveOldTokens)+spread, &first.Summary)
-	c.voter = newVoter(&c.node, seat.ID, log)
+	c.voter = newVoter(&c.node, self.ID, log)
 	c.emit(Note{Kind: EpochFounded, Epoch: c.epoch})
 }
 

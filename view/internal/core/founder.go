@@ -81,7 +81,7 @@ func (f *founder) sendHellos(m *member, hello func() *wire.Message) {
 	f.send(f.peers[f.rand.IntN(len(f.peers))], hello()) // it answers if it knows more
 	if m.tries > maxGoodTries {
 		// Status needs these answers, because memberlist may take many seconds to find a failure.
-		for _, s := range f.summary.Seats {
+		for _, s := range f.summary.VoterSet {
 			f.ask(s.Name, hello())
 		}
 	}
@@ -135,14 +135,14 @@ func (f *founder) evaluate() (size int) {
 		return 0
 	}
 	f.stuckSince = cmp.Or(f.stuckSince, f.now)
-	seats := f.summary.Seats
-	mayHaveState := len(seats) - count(seats, f.lostState)
-	if mayHaveState <= len(seats)/2 {
+	voters := f.summary.VoterSet
+	mayHaveState := len(voters) - count(voters, f.lostState)
+	if mayHaveState <= len(voters)/2 {
 		return size // there is no committee, or it can never decide again
 	}
-	absent := count(seats, func(s state.Seat) bool { return f.isUnavailable(s.Name) })
-	waitedLong := f.now-f.stuckSince > stuckCommitteeTimeout(f.summary.Lease)
-	if absent <= len(seats)/2 && f.anyVoterLostState() && waitedLong {
+	absent := count(voters, func(s state.Voter) bool { return f.isUnavailable(s.Name) })
+	waitedLong := f.now-f.stuckSince > stuckVotersTimeout(f.summary.Lease)
+	if absent <= len(voters)/2 && f.anyVoterLostState() && waitedLong {
 		// Voters have lost their state while the committee changed, and the rest cannot elect. The first view
 		// waits until all in sight have given up their seats.
 		return len(f.participants())
@@ -152,7 +152,7 @@ func (f *founder) evaluate() (size int) {
 
 // anyVoterLostState also counts the former voters of a joint consensus.
 func (f *founder) anyVoterLostState() bool {
-	return slices.ContainsFunc(slices.Concat(f.summary.Seats, f.summary.Outgoing), f.lostState)
+	return slices.ContainsFunc(slices.Concat(f.summary.VoterSet, f.summary.Outgoing), f.lostState)
 }
 
 // gathered returns how many members a founding needs, if all in sight report here and are that many. Otherwise it
@@ -187,7 +187,7 @@ func (f *founder) isUnavailable(name string) bool {
 }
 
 // lostState reports whether a voter has come back without its state.
-func (f *founder) lostState(s state.Seat) bool {
+func (f *founder) lostState(s state.Voter) bool {
 	r, ok := f.reports[s.Name]
 	return ok && r.Disk != s.Disk
 }

@@ -39,7 +39,7 @@ func TestAfterHowManyLeasesTheRosterBootstraps(t *testing.T) {
 				delete(g.founder.reports, "c")
 			},
 		},
-		1:     {"voters may elect": asItIs, "just started alone": func(g *group) { g.peers, g.summary.Seats = g.peers[:1], nil }},
+		1:     {"voters may elect": asItIs, "just started alone": func(g *group) { g.peers, g.summary.VoterSet = g.peers[:1], nil }},
 		never: {"a group runs": func(g *group) { g.m.answered, g.m.coordinator = g.now, "b" }},
 		3: {
 			"another member founds": func(g *group) { g.m.answered, g.summary.Number, g.m.coordinator = g.now, 0, "b" },

@@ -50,9 +50,9 @@ type basis struct {
 // fileState is what the rule needs to know of a file, or of the state in memory.
 type fileState struct {
 	basis
-	seat, term   uint64
-	last, commit uint64 // indexes in Raft's log
-	applied      *state.State
+	voterID, term uint64
+	last, commit  uint64 // indexes in Raft's log
+	applied       *state.State
 }
 
 func (c *Core) currentFileState() fileState {
@@ -60,7 +60,7 @@ func (c *Core) currentFileState() fileState {
 	s := fileState{basis: b, applied: noState}
 	if v := c.voter; v != nil {
 		hard, _, _ := v.log.InitialState()
-		s.seat = v.seat
+		s.voterID = v.id
 		s.term = hard.GetTerm()
 		s.applied = v.state()
 		s.last = must(v.log.LastIndex())
@@ -92,15 +92,15 @@ func (c *Core) passes(m *wire.Message, now *fileState) bool {
 
 // backs reports whether the file s has all that a coordinator has decided. In its own term, its log only grows.
 func (s *fileState) backs(now *fileState) bool {
-	sameTerm := s.seat == now.seat && s.term == now.term
+	sameTerm := s.voterID == now.voterID && s.term == now.term
 	sameTokensAndSettings := s.applied.Offset == now.applied.Offset && s.applied.Settings == now.applied.Settings
 	return sameTerm && sameTokensAndSettings && now.commit <= s.last
 }
 
 // dismisses reports whether a voter of the State before may go once it knows the State after, see member.left.
 func dismisses(before, after *state.State) bool {
-	unseated := func(s state.Seat) bool { return !after.Seated(s.Disk) }
-	return len(after.Members) == 0 || slices.ContainsFunc(before.Seats, unseated) || slices.ContainsFunc(before.Outgoing, unseated)
+	removed := func(s state.Voter) bool { return !after.IsVoter(s.Disk) }
+	return len(after.Members) == 0 || slices.ContainsFunc(before.VoterSet, removed) || slices.ContainsFunc(before.Outgoing, removed)
 }
 
 // release empties the outbox, and returns the messages that may leave now.

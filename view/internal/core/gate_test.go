@@ -58,7 +58,7 @@ func (w *world) checkPromise(h *host, m *wire.Message) {
 
 func checkRaftPromise(r *pb.Message, f *wire.File, require func(bool, string)) {
 	hard := unmarshal(f.HardState, new(pb.HardState))
-	if r.GetReject() || f.Seat > r.GetFrom() || hard.GetTerm() > r.GetTerm() {
+	if r.GetReject() || f.VoterID > r.GetFrom() || hard.GetTerm() > r.GetTerm() {
 		return
 	}
 	last := unmarshal(f.Snapshot, new(pb.Snapshot)).GetMetadata().GetIndex() + uint64(len(f.Entries))
@@ -82,7 +82,7 @@ func checkStatePromise(rev uint64, l *raftLog, require func(bool, string)) {
 		if before := l.machine.State; len(data) > 0 && before.Rev < rev {
 			l.machine.Apply(must(wire.DecodeEntry(data)))
 			for _, seat := range before.Outgoing {
-				require(l.machine.State.Seated(seat.Disk), unstoredDismissal)
+				require(l.machine.State.IsVoter(seat.Disk), unstoredDismissal)
 			}
 		}
 	}
@@ -211,12 +211,12 @@ func TestWhatPassesAWrite(t *testing.T) {
 	outcomes(t, beginWrite, passing, map[string]when{
 		" renewal grant state MsgHeartbeat MsgHeartbeatResp": {"no change": asItIs, "a view": apply(state.Change{Left: []uint64{5}})},
 		" renewal grant MsgHeartbeat MsgHeartbeatResp": {
-			"fewer seats":   apply(state.Change{Seats: []state.Seat{{ID: 1, Disk: 1}}}),
+			"fewer seats":   apply(state.Change{VoterSet: []state.Voter{{ID: 1, Disk: 1}}}),
 			"an empty view": apply(state.Change{Left: []uint64{1, 2, 3, 4, 5}}),
 		},
 		" renewal MsgHeartbeatResp": {
 			"a term":                   func(g *group) { g.gate.stored.term-- },
-			"a seat":                   func(g *group) { g.voter.seat++ },
+			"a seat":                   func(g *group) { g.voter.id++ },
 			"an entry committed alone": func(g *group) { g.gate.stored.last-- },
 			"a view that raises":       apply(state.Change{Offset: 1}),
 			"a view with a longer lease": func(g *group) {
@@ -348,7 +348,7 @@ func TestDrainingMemberNeedsTheRevisionOfTheNewestView(t *testing.T) {
 	if knows(4) != 4 || knows(5) != 5 {
 		t.Error("a new coordinator misjudges who knows its view")
 	}
-	for _, change := range []*state.Change{{Left: []uint64{5}}, {Seats: g.s.Seats}} {
+	for _, change := range []*state.Change{{Left: []uint64{5}}, {VoterSet: g.s.VoterSet}} {
 		before := g.co.state()
 		g.co.log.machine.Apply(&state.Entry{Change: change})
 		g.co.applied(before)

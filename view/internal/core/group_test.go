@@ -33,15 +33,15 @@ func newGroup(names string) *group {
 		c.peers = append(c.peers, string(name))
 		s.Members = append(s.Members, &state.Member{Name: string(name), Boot: id, Disk: id, Wants: settings})
 		if i < 3 {
-			s.Seats = append(s.Seats, state.Seat{ID: id, Name: string(name), Disk: id})
+			s.VoterSet = append(s.VoterSet, state.Voter{ID: id, Name: string(name), Disk: id})
 		}
 	}
 	s.Leader = s.Members[0]
 	c.self, c.epoch, c.summary = *s.Leader, 100, s.Summary
-	c.voter = newVoter(&c.node, 1, firstLog(&state.Machine{State: s, NextSeat: 4}))
+	c.voter = newVoter(&c.node, 1, firstLog(&state.Machine{State: s, NextVoterID: 4}))
 	check(c.voter.raft.Campaign())
 	c.voter.drain()
-	for _, seat := range s.Seats[1:] {
+	for _, seat := range s.VoterSet[1:] {
 		c.voter.raft.ApplyConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: &seat.ID})
 	}
 	c.voter.drain()

@@ -46,37 +46,37 @@ type heartbeats struct {
 
 // path counts the heartbeats to one voter.
 type path struct {
-	to             state.Seat
+	to             state.Voter
 	sent, answered int     // since the last tick
 	share          float64 // that was answered: a moving average over about four ticks
 	answeredAt     time.Duration
 }
 
-func (h *heartbeats) find(seat uint64) *path {
-	if i := slices.IndexFunc(h.paths, func(p *path) bool { return p.to.ID == seat }); i >= 0 {
+func (h *heartbeats) find(id uint64) *path {
+	if i := slices.IndexFunc(h.paths, func(p *path) bool { return p.to.ID == id }); i >= 0 {
 		return h.paths[i]
 	}
 	return nil
 }
 
-func (h *heartbeats) sent(to state.Seat) {
+func (h *heartbeats) sent(to state.Voter) {
 	if h.find(to.ID) == nil {
 		h.paths = append(h.paths, &path{to: to, share: firstShare})
 	}
 	h.find(to.ID).sent++
 }
 
-func (h *heartbeats) answered(now time.Duration, seat uint64) {
-	if p := h.find(seat); p != nil {
+func (h *heartbeats) answered(now time.Duration, id uint64) {
+	if p := h.find(id); p != nil {
 		p.answered++
 		p.answeredAt = now
 	}
 }
 
 // tick updates the shares of the paths to these seats, and returns the best path, or nil.
-func (h *heartbeats) tick(seats []state.Seat) (best *path) {
+func (h *heartbeats) tick(voters []state.Voter) (best *path) {
 	h.paths = slices.DeleteFunc(h.paths, func(p *path) bool {
-		return !slices.ContainsFunc(seats, func(s state.Seat) bool { return s.ID == p.to.ID })
+		return !slices.ContainsFunc(voters, func(s state.Voter) bool { return s.ID == p.to.ID })
 	})
 	for _, p := range h.paths {
 		if p.sent > 0 {
@@ -95,8 +95,8 @@ func (h *heartbeats) tick(seats []state.Seat) (best *path) {
 // That would stop all failovers, because each new coordinator waits for a whole lease.
 func (c *coordinator) evaluateLoss() {
 	h := &c.heartbeats
-	seats := c.state().Seats
-	best := h.tick(seats)
+	voters := c.state().VoterSet
+	best := h.tick(voters)
 	runs := func(p *path) bool { return c.now-p.answeredAt < c.lease() && c.inSight(p.to.Name) }
 	switch {
 	case best == nil:
@@ -104,7 +104,7 @@ func (c *coordinator) evaluateLoss() {
 		h.wasWell = true
 	case best.share < lossyShare:
 		h.lossyAt = c.now
-		if h.wasWell && count(h.paths, runs) > len(seats)/2 && c.raft.BasicStatus().LeadTransferee == 0 {
+		if h.wasWell && count(h.paths, runs) > len(voters)/2 && c.raft.BasicStatus().LeadTransferee == 0 {
 			c.raft.TransferLeader(best.to.ID)
 		}
 	}

@@ -380,7 +380,7 @@ func TestEmptyViewNeedsNoVote(t *testing.T) {
 
 func TestMemberNeverReturnsToAnEarlierState(t *testing.T) {
 	g := newGroup("abc")
-	g.learn(state.Change{Seats: g.s.Seats[:1]})
+	g.learn(state.Change{VoterSet: g.s.VoterSet[:1]})
 	newest := g.m.newest()
 	for _, outline := range []state.Summary{g.s.Summary, {Rev: 7, Number: 4}} {
 		g.m.handleAnswer(&wire.Message{State: &state.State{Summary: outline}})

@@ -97,7 +97,7 @@ func (n *node) emit(event Note) {
 // remember keeps an outline of this epoch, if it is the newest.
 func (n *node) remember(o *state.Summary) {
 	if old := &n.summary; o.Rev > old.Rev {
-		needsWrite := o.Size != old.Size || o.Settings != old.Settings || !slices.Equal(o.Seats, old.Seats)
+		needsWrite := o.Size != old.Size || o.Settings != old.Settings || !slices.Equal(o.VoterSet, old.VoterSet)
 		n.dirty = n.dirty || needsWrite
 		*old = *o
 	}

@@ -267,7 +267,7 @@ func TestRestoredFileCostsTheSeat(t *testing.T) {
 	if w.notes[RaftFailed] != 1 || len(w.breaches) != 1 {
 		t.Errorf("Raft failed %d times, and the breaches are %v; want that one failure only:\n%s", w.notes[RaftFailed], w.breaches, w.dump())
 	}
-	if h.summary.Seated(disk) {
+	if h.summary.IsVoter(disk) {
 		t.Errorf("the restored file still has its vote:\n%s", w.dump())
 	}
 	if !w.whole() {

@@ -31,7 +31,7 @@ func emptyLog() *raftLog {
 func firstLog(m *state.Machine) *raftLog {
 	l := emptyLog()
 	one := new(uint64(1))
-	meta := &pb.SnapshotMetadata{Index: one, Term: one, ConfState: &pb.ConfState{Voters: []uint64{m.State.Seats[0].ID}}}
+	meta := &pb.SnapshotMetadata{Index: one, Term: one, ConfState: &pb.ConfState{Voters: []uint64{m.State.VoterSet[0].ID}}}
 	l.save(&pb.Snapshot{Data: wire.EncodeMachine(m), Metadata: meta}, nil, &pb.HardState{Term: one, Commit: one})
 	return l
 }

@@ -18,7 +18,7 @@ func TestLogKeepsFewAppliedEntries(t *testing.T) {
 }
 
 func TestUnreadableVoteInTheFileIsRefused(t *testing.T) {
-	g, f := newGroup("a"), &wire.File{Seat: 1}
+	g, f := newGroup("a"), &wire.File{VoterID: 1}
 	g.voter.log.store(f)
 	conf := Config{Name: "a", Rand: g.rand, Stored: f}
 	if _, err := New(conf, 0); err != nil {

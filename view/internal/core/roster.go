@@ -142,7 +142,7 @@ func (f *founder) evaluateRoster(m *member) int {
 	switch {
 	case m.isAnswered(): // a first view is under way, but the roster may be slow
 		timeout = firstViewTimeout(f.summary.Lease, r.ended-r.began)
-	case count(f.summary.Seats, f.keptState) <= len(f.summary.Seats)/2 && !f.justStartedAlone():
+	case count(f.summary.VoterSet, f.keptState) <= len(f.summary.VoterSet)/2 && !f.justStartedAlone():
 		timeout = 0
 	}
 	if f.now-f.stuckSince < timeout {
@@ -152,7 +152,7 @@ func (f *founder) evaluateRoster(m *member) int {
 }
 
 // keptState reports whether a voter answers, and has its state.
-func (f *founder) keptState(s state.Seat) bool {
+func (f *founder) keptState(s state.Voter) bool {
 	return f.reports[s.Name].Message != nil && !f.lostState(s)
 }
 

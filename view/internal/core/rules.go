@@ -72,13 +72,13 @@ func (c *coordinator) maySwitch(members []*process) bool {
 	if slices.ContainsFunc(members, mayBeOld) || len(s.Outgoing) > 0 {
 		return false
 	}
-	readsNewRules := func(seat state.Seat) bool {
+	readsNewRules := func(v state.Voter) bool {
 		return slices.ContainsFunc(c.processes, func(p *process) bool {
-			hasSeat := p.record != nil && p.record.Disk == seat.Disk
-			return hasSeat && !p.old && c.now-p.renewedAt < s.Lease
+			isThatVoter := p.record != nil && p.record.Disk == v.Disk
+			return isThatVoter && !p.old && c.now-p.renewedAt < s.Lease
 		})
 	}
-	return count(s.Seats, readsNewRules) > len(s.Seats)/2
+	return count(s.VoterSet, readsNewRules) > len(s.VoterSet)/2
 }
 
 // addRequests adds to a change what the processes ask for beyond a place. members are those of the next view.

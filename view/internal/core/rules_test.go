@@ -87,7 +87,7 @@ func coordinatorOfTwo() *coordinator {
 	s.Lease, s.Number = testLease, 5
 	c.log.machine.State = s
 	for _, id := range []uint64{2, 1} {
-		s.Seats = append(s.Seats, state.Seat{Disk: id})
+		s.VoterSet = append(s.VoterSet, state.Voter{Disk: id})
 		c.processes = append(c.processes, &process{boot: id, member: true, renewedAt: c.now, record: &state.Member{Disk: id}})
 	}
 	return c
@@ -100,7 +100,7 @@ func TestWhatKeepsTheRulesFromSwitching(t *testing.T) {
 		"an old voter":      func(c *coordinator, _ *process) { c.processes[0].old = true },
 		"a silent voter":    func(c *coordinator, _ *process) { c.processes[0].renewedAt -= testLease },
 		"an unknown voter":  func(c *coordinator, _ *process) { c.processes[0].record = nil },
-		"a change of seats": func(c *coordinator, _ *process) { c.state().Outgoing = c.state().Seats },
+		"a change of seats": func(c *coordinator, _ *process) { c.state().Outgoing = c.state().VoterSet },
 	} {
 		c, members := coordinatorOfTwo(), []*process{{renewedAt: origin}}
 		before := c.maySwitch(members)

@@ -425,7 +425,7 @@ func (w *world) where(is func(*host) bool) []*host {
 }
 
 func isCoordinator(h *host) bool { return h.voter != nil && h.voter.coordinator != nil }
-func isVoter(h *host) bool       { return h.summary.Seated(h.self.Disk) }
+func isVoter(h *host) bool       { return h.summary.IsVoter(h.self.Disk) }
 func isFollower(h *host) bool    { return isVoter(h) && !isCoordinator(h) }
 func isPlain(h *host) bool       { return !isVoter(h) }
 func isLeader(h *host) bool      { return h.member.newest().LeaderName() == h.name }
@@ -449,7 +449,7 @@ func (w *world) dump() string {
 		fmt.Fprintf(&b, "%v %s %s epoch %d rev %d view %d of %d settled %d size %d %v/%d %q", w.now, s.Name, s.Role, s.Epoch%1e9, h.summary.Rev,
 			s.Number, s.Members, h.member.settled.View, h.summary.Size, s.Voters, len(h.summary.Outgoing), s.NoLease)
 		if v := h.voter; v != nil {
-			fmt.Fprintf(&b, " | seat %d %v rev %d+%d of %v", v.seat, v.raft.BasicStatus().RaftState, v.state().Rev, v.log.unapplied(), v.log.conf)
+			fmt.Fprintf(&b, " | seat %d %v rev %d+%d of %v", v.id, v.raft.BasicStatus().RaftState, v.state().Rev, v.log.unapplied(), v.log.conf)
 		}
 		b.WriteByte('\n')
 	}

@@ -80,17 +80,17 @@ func (c *Core) Status() viewstatus.Status {
 	status.Overdue = len(late)
 	status.OverdueKeys = few(late)
 	answered := m.isAnswered()
-	committee := c.reachOf(c.summary.Seats)
-	if !answered && committee.spare() >= 0 {
+	voterSet := c.reachOf(c.summary.VoterSet)
+	if !answered && voterSet.spare() >= 0 {
 		// Joint consensus also needs a majority of the former voters.
 		if former := c.reachOf(c.summary.Outgoing); former.spare() < 0 {
-			committee = former
+			voterSet = former
 		}
 	}
-	status.Voters = committee.voters
-	status.Spare = committee.spare()
+	status.Voters = voterSet.voters
+	status.Spare = voterSet.spare()
 	if !m.leased() {
-		status.NoLease = c.whyNoLease(answered, status.Spare, committee.missing)
+		status.NoLease = c.whyNoLease(answered, status.Spare, voterSet.missing)
 		awaitsBootstrap := !m.inRunningGroup() && !m.leaving && !c.refusesEpoch()
 		if c.roster != nil && awaitsBootstrap {
 			status.WaitsFor, status.NoLease = c.whyNoBootstrap()
@@ -114,25 +114,25 @@ type reach struct {
 // spare returns how many more voters may fail, and 0 for an empty committee.
 func (r reach) spare() int { return (len(r.voters)-1)/2 - len(r.missing) }
 
-func (c *Core) reachOf(seats []state.Seat) reach {
+func (c *Core) reachOf(voters []state.Voter) reach {
 	m := &c.member
 	s := c.member.newest()
 	answered := m.isAnswered()
 	var found reach
-	for _, seat := range seats {
-		r, inReach := c.founder.reports[seat.Name]
-		inReach = inReach && r.Disk == seat.Disk
+	for _, v := range voters {
+		r, inReach := c.founder.reports[v.Name]
+		inReach = inReach && r.Disk == v.Disk
 		followsViews := answered && s.Number > 0
 		if m.leased() || followsViews {
-			inReach = slices.ContainsFunc(s.Members, func(m *state.Member) bool { return m.Disk == seat.Disk })
+			inReach = slices.ContainsFunc(s.Members, func(m *state.Member) bool { return m.Disk == v.Disk })
 		}
-		if seat.Name == c.self.Name {
-			inReach = seat.Disk == c.self.Disk && c.writeErr == nil
+		if v.Name == c.self.Name {
+			inReach = v.Disk == c.self.Disk && c.writeErr == nil
 		}
 		if !inReach {
-			found.missing = append(found.missing, seat.Name)
+			found.missing = append(found.missing, v.Name)
 		}
-		found.voters = append(found.voters, viewstatus.Voter{Name: seat.Name, Zone: seat.Zone, InReach: inReach, Coordinator: answered && seat.Name == m.coordinator})
+		found.voters = append(found.voters, viewstatus.Voter{Name: v.Name, Zone: v.Zone, InReach: inReach, Coordinator: answered && v.Name == m.coordinator})
 	}
 	return found
 }
@@ -148,7 +148,7 @@ func (c *Core) role() viewstatus.Role {
 		return viewstatus.RoleOutside
 	case c.voter != nil && c.voter.coordinator != nil:
 		return viewstatus.RoleCoordinator
-	case c.summary.Seated(c.self.Disk):
+	case c.summary.IsVoter(c.self.Disk):
 		return viewstatus.RoleVoter
 	}
 	return viewstatus.RoleMember

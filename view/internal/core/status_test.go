@@ -8,7 +8,7 @@ import (
 func TestStatusShowsTheVotersThatBlockAChangeOfSeats(t *testing.T) {
 	shrinking := func(g *group) {
 		g.loseGroup()
-		g.summary.Seats, g.summary.Outgoing = g.summary.Seats[:1], g.summary.Seats
+		g.summary.VoterSet, g.summary.Outgoing = g.summary.VoterSet[:1], g.summary.VoterSet
 	}
 	voters := func(g *group) string {
 		status, text := g.Status(), ""

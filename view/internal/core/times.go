@@ -222,9 +222,9 @@ func evaluateInterval(lease time.Duration) time.Duration { return lease / 2 }
 // evaluateDelay is the longest time from a report to such a decision.
 func evaluateDelay(lease time.Duration) time.Duration { return lease / 60 }
 
-// stuckCommitteeTimeout is how long a founder waits for an election after some voters have lost
+// stuckVotersTimeout is how long a founder waits for an election after some voters have lost
 // their state.
-func stuckCommitteeTimeout(lease time.Duration) time.Duration { return 3 * lease }
+func stuckVotersTimeout(lease time.Duration) time.Duration { return 3 * lease }
 
 // manualAskInterval is the time between two requests of Found to a peer that has not answered.
 func manualAskInterval(lease time.Duration) time.Duration { return lease / 20 }

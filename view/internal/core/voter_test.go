@@ -95,7 +95,7 @@ func TestFormerVoterCampaignsOnlyWithoutALease(t *testing.T) {
 	for leased, want := range map[bool]raft.StateType{true: raft.StateFollower, false: raft.StatePreCandidate} {
 		g := newGroup("abc")
 		g.followB()
-		g.summary.Seats = g.summary.Seats[1:]
+		g.summary.VoterSet = g.summary.VoterSet[1:]
 		for range 2 {
 			g.now += testLease
 			g.voter.run(leased)

@@ -42,8 +42,8 @@ type Member struct {
 	Standby    bool // it owns no key, and does not lead
 }
 
-// Seat is a place in the committee. It belongs to stored state, so a process that has forgotten its votes has none.
-type Seat struct {
+// Voter is a place in the committee. It belongs to stored state, so a process that has forgotten its votes has none.
+type Voter struct {
 	ID         uint64 // in Raft; an epoch gives none twice
 	Name, Zone string
 	Disk       uint64
@@ -57,14 +57,14 @@ type Summary struct {
 	// have left since. Before the first view it is the number of members for which that view waits.
 	Size int
 	Settings
-	Seats    []Seat
-	Outgoing []Seat // the former Seats, during joint consensus
+	VoterSet []Voter
+	Outgoing []Voter // the former Seats, during joint consensus
 }
 
-// Seated reports whether this stored state has a seat.
-func (o *Summary) Seated(disk uint64) bool {
-	has := func(s Seat) bool { return s.Disk == disk }
-	return slices.ContainsFunc(o.Seats, has) || slices.ContainsFunc(o.Outgoing, has)
+// IsVoter reports whether this stored state has a seat.
+func (o *Summary) IsVoter(disk uint64) bool {
+	has := func(s Voter) bool { return s.Disk == disk }
+	return slices.ContainsFunc(o.VoterSet, has) || slices.ContainsFunc(o.Outgoing, has)
 }
 
 // State is what every member learns. It never changes.
@@ -107,10 +107,10 @@ func Names(members []*Member) (names []string) {
 
 // Change leads from the State with Rev-1 to the one with Rev. With Seats it changes the committee, and otherwise the view.
 type Change struct {
-	Rev             uint64
-	Joined          []*Member
-	Failed, Left    []uint64 // Boots, sorted
-	Seats, Outgoing []Seat
+	Rev                uint64
+	Joined             []*Member
+	Failed, Left       []uint64 // Boots, sorted
+	VoterSet, Outgoing []Voter
 
 	Rules   Rules
 	Offset  uint64
@@ -121,8 +121,8 @@ type Change struct {
 func (s *State) Apply(c *Change) *State {
 	next := *s
 	next.Rev++
-	if len(c.Seats) > 0 {
-		next.Seats, next.Outgoing = c.Seats, c.Outgoing
+	if len(c.VoterSet) > 0 {
+		next.VoterSet, next.Outgoing = c.VoterSet, c.Outgoing
 		return &next
 	}
 	members := slices.DeleteFunc(slices.Concat(s.Members, c.Joined), func(m *Member) bool {
@@ -169,8 +169,8 @@ func (m *Member) In(boots []uint64) bool {
 
 // Machine is what Raft replicates.
 type Machine struct {
-	State    *State
-	NextSeat uint64
+	State       *State
+	NextVoterID uint64
 	// Wait is the length of leases that may still run although State does not show them: those of failed members, of
 	// a longer setting, or of an earlier epoch. They cease to matter when the view WaitFor is settled.
 	Wait    time.Duration
@@ -202,8 +202,8 @@ func (m *Machine) Apply(e *Entry) {
 			m.Wait = max(m.Wait, old.Lease)
 			m.WaitFor = m.State.Number
 		}
-		for _, s := range c.Seats {
-			m.NextSeat = max(m.NextSeat, s.ID+1)
+		for _, s := range c.VoterSet {
+			m.NextVoterID = max(m.NextVoterID, s.ID+1)
 		}
 	}
 }

@@ -28,7 +28,7 @@ var settings = state.Settings{Lease: time.Second, Voters: 3}
 func TestFieldsSurviveBothVersions(t *testing.T) {
 	for _, rules := range []state.Rules{state.FirstRules, state.StandbyRules} {
 		m := &state.Member{Name: "a", Hash: state.Hash("a"), Boot: 1, Wants: settings}
-		outline := state.Summary{Rev: 2, Settings: settings, Seats: []state.Seat{{ID: 1}}}
+		outline := state.Summary{Rev: 2, Settings: settings, VoterSet: []state.Voter{{ID: 1}}}
 		s := &state.State{Summary: outline, Members: []*state.Member{m}, Rules: rules}
 		change := &state.Change{Rev: 3, Joined: s.Members, Rules: rules}
 		if rules == state.StandbyRules {

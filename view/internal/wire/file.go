@@ -22,7 +22,7 @@ type File struct {
 	Disk, Epoch uint64
 	Summary     state.Summary // Epoch + Outline.Number + Offset is the highest token at the time of writing
 
-	Seat                uint64 // 0: the member has not been a voter in this epoch
+	VoterID             uint64 // 0: the member has not been a voter in this epoch
 	HardState, Snapshot []byte // these and the entries after the snapshot are Raft's protocol buffers
 	Entries             [][]byte
 
@@ -59,8 +59,8 @@ func (c *codec) file(f *File) {
 	c.id(&f.Disk)
 	c.counter(&f.Epoch)
 	c.summary(&f.Summary)
-	c.counter(&f.Seat)
-	c.require((f.Epoch > 0) == (f.Summary.Rev > 0) && (f.Epoch > 0 || f.Seat == 0))
+	c.counter(&f.VoterID)
+	c.require((f.Epoch > 0) == (f.Summary.Rev > 0) && (f.Epoch > 0 || f.VoterID == 0))
 	text(c, &f.HardState, MaxSize)
 	text(c, &f.Snapshot, MaxSize)
 	list(c, &f.Entries, MaxEntries, func(c *codec, e *[]byte) { text(c, e, MaxSize) })

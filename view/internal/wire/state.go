@@ -72,8 +72,8 @@ func (c *codec) member(m *state.Member) {
 	c.block(func(c *codec) { c.boolean(&m.Standby) })
 }
 
-func (c *codec) seats(seats *[]state.Seat) {
-	list(c, seats, state.MaxVoters, func(c *codec, s *state.Seat) {
+func (c *codec) voters(voters *[]state.Voter) {
+	list(c, voters, state.MaxVoters, func(c *codec, s *state.Voter) {
 		c.counter(&s.ID)
 		c.name(&s.Name)
 		c.name(&s.Zone)
@@ -86,9 +86,9 @@ func (c *codec) summary(o *state.Summary) {
 	number(c, &o.Number, 1<<40) // a later epoch must be above Epoch + Number
 	number(c, &o.Size, state.MaxMembers)
 	c.settings(&o.Settings)
-	c.seats(&o.Seats)
-	c.seats(&o.Outgoing)
-	c.require((o.Rev > 0) == (len(o.Seats) > 0))
+	c.voters(&o.VoterSet)
+	c.voters(&o.Outgoing)
+	c.require((o.Rev > 0) == (len(o.VoterSet) > 0))
 }
 
 func (c *codec) state(s *state.State) {
@@ -110,8 +110,8 @@ func (c *codec) change(x *state.Change) {
 	list(c, &x.Joined, state.MaxMembers, pointer((*codec).member))
 	list(c, &x.Failed, state.MaxMembers, (*codec).id)
 	list(c, &x.Left, state.MaxMembers, (*codec).id)
-	c.seats(&x.Seats)
-	c.seats(&x.Outgoing)
+	c.voters(&x.VoterSet)
+	c.voters(&x.Outgoing)
 	c.block(func(c *codec) {
 		number(c, &x.Rules, c.rules)
 		number(c, &x.Offset, state.MaxToken)
@@ -126,7 +126,7 @@ func (c *codec) entry(e *state.Entry) {
 
 func (c *codec) machine(m *state.Machine) {
 	pointer((*codec).state)(c, &m.State)
-	c.counter(&m.NextSeat)
+	c.counter(&m.NextVoterID)
 	c.millis(&m.Wait, state.MaxLease)
 	c.counter(&m.WaitFor)
 }

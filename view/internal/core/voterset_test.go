@@ -94,7 +94,7 @@ func TestHandoverWaitsForTheLeasesOfANewView(t *testing.T) {
 		g.co.viewAt, g.co.readAt = g.now, g.now+testLease
 	}
 	action := func(g *group) string {
-		g.co.reseat()
+		g.co.reconfigureVoters()
 		switch {
 		case g.co.raft.BasicStatus().LeadTransferee != 0:
 			return "hands over"

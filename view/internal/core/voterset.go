@@ -9,26 +9,26 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// minTolerantSeats is the size of the smallest committee that survives the failure of a voter.
-const minTolerantSeats = 3
+// minTolerantVoters is the size of the smallest committee that survives the failure of a voter.
+const minTolerantVoters = 3
 
-// reseat takes one step towards the largest odd committee that the view allows, and reports whether
+// reconfigureVoters takes one step towards the largest odd committee that the view allows, and reports whether
 // there was such a step. The committee is the members with a seat, which vote in Raft.
 //
 // Raft changes it in two entries. After the first, both the old and the new committee must agree
 // (joint consensus), and the second ends that. The coordinator never proposes a committee without
 // itself. To give up its seat, it hands its office to another voter, which then removes it.
-func (c *coordinator) reseat() bool {
+func (c *coordinator) reconfigureVoters() bool {
 	s := c.state()
 	if len(s.Outgoing) > 0 {
-		c.proposeSeats(&pb.ConfChangeV2{}, &state.Change{Seats: s.Seats}) // ends the joint consensus
+		c.proposeConfChange(&pb.ConfChangeV2{}, &state.Change{VoterSet: s.VoterSet}) // ends the joint consensus
 		return true
 	}
 
 	retiring := c.retiring()
 	candidates, fit, selfFit := c.candidates(retiring)
 	voterLeaves := c.voterLeaves(retiring)
-	isVoterOnStandby := func(m *state.Member) bool { return m.Standby && s.Seated(m.Disk) }
+	isVoterOnStandby := func(m *state.Member) bool { return m.Standby && s.IsVoter(m.Disk) }
 	if voterLeaves || slices.ContainsFunc(candidates, isVoterOnStandby) {
 		// This looks like a rolling restart, which replaces the youngest last. So prefer the
 		// youngest, because they keep their seats longest.
@@ -36,7 +36,7 @@ func (c *coordinator) reseat() bool {
 	}
 
 	size := largestOdd(min(s.Voters, fit))
-	if !selfFit || c.yieldsSingleSeat(size, candidates) {
+	if !selfFit || c.yieldsSingleVote(size, candidates) {
 		underWay := c.stepDown()
 		if underWay {
 			return true
@@ -45,14 +45,14 @@ func (c *coordinator) reseat() bool {
 	}
 
 	// Failed voters may come back, and a single seat survives no failure. So keep their seats.
-	isTolerant := len(s.Seats) >= minTolerantSeats && s.Voters >= minTolerantSeats
-	if isTolerant && fit < minTolerantSeats && !voterLeaves {
+	isTolerant := len(s.VoterSet) >= minTolerantVoters && s.Voters >= minTolerantVoters
+	if isTolerant && fit < minTolerantVoters && !voterLeaves {
 		return false
 	}
 	if 1+len(candidates) < size {
 		return false // some fit members are silent; they will either speak or be expelled
 	}
-	return c.seat(choose(s, &c.self, candidates, size))
+	return c.proposeVoters(choose(s, &c.self, candidates, size))
 }
 
 // largestOdd returns the largest odd number that is not above n.
@@ -71,7 +71,7 @@ func (c *coordinator) candidates(retiring map[*process]bool) (others []*state.Me
 		fit++
 		if m.Disk == c.self.Disk {
 			selfFit = true
-		} else if s.Seated(m.Disk) || c.isResponsive(p) {
+		} else if s.IsVoter(m.Disk) || c.isResponsive(p) {
 			others = append(others, m)
 		}
 	}
@@ -82,15 +82,15 @@ func (c *coordinator) candidates(retiring map[*process]bool) (others []*state.Me
 func (c *coordinator) voterLeaves(retiring map[*process]bool) bool {
 	return slices.ContainsFunc(c.processes, func(p *process) bool {
 		goes := p.leaving || retiring[p]
-		return goes && p.record != nil && c.state().Seated(p.record.Disk)
+		return goes && p.record != nil && c.state().IsVoter(p.record.Disk)
 	})
 }
 
-// yieldsSingleSeat reports whether the only other candidate should get the seat of a committee of
+// yieldsSingleVote reports whether the only other candidate should get the seat of a committee of
 // one. That seat must not stay with a process that may be in a crash loop.
-func (c *coordinator) yieldsSingleSeat(size int, candidates []*state.Member) bool {
-	oneSeatForTwo := size == 1 && len(candidates) == 1
-	if !oneSeatForTwo || len(c.state().Seats) >= minTolerantSeats {
+func (c *coordinator) yieldsSingleVote(size int, candidates []*state.Member) bool {
+	oneVoteForTwo := size == 1 && len(candidates) == 1
+	if !oneVoteForTwo || len(c.state().VoterSet) >= minTolerantVoters {
 		return false
 	}
 	return c.isSteadier(c.byBoot[candidates[0].Boot])
@@ -119,7 +119,7 @@ func (c *coordinator) retiring() map[*process]bool {
 		case !p.member || p.unfit:
 		case p.departs:
 			retiring[p] = true
-			if s.Seated(p.record.Disk) && (spare == nil || p.boot == c.self.Boot) {
+			if s.IsVoter(p.record.Disk) && (spare == nil || p.boot == c.self.Boot) {
 				spare = p
 			}
 		default:
@@ -160,7 +160,7 @@ func choose(s *state.State, first *state.Member, candidates []*state.Member, siz
 		if m.Standby {
 			n += costOfStandby
 		}
-		if !s.Seated(m.Disk) {
+		if !s.IsVoter(m.Disk) {
 			n += costOfNewVoter
 		}
 		return n
@@ -173,34 +173,34 @@ func choose(s *state.State, first *state.Member, candidates []*state.Member, siz
 	return chosen
 }
 
-// seat proposes these members as the committee, unless they are it.
-func (c *coordinator) seat(members []*state.Member) bool {
-	change := &state.Change{Outgoing: c.state().Seats}
-	id := c.log.machine.NextSeat
+// proposeVoters proposes these members as the committee, unless they are it.
+func (c *coordinator) proposeVoters(members []*state.Member) bool {
+	change := &state.Change{Outgoing: c.state().VoterSet}
+	id := c.log.machine.NextVoterID
 	cc := &pb.ConfChangeV2{Transition: pb.ConfChangeTransitionJointExplicit.Enum()}
 	for _, s := range change.Outgoing {
 		if i := slices.IndexFunc(members, func(m *state.Member) bool { return m.Disk == s.Disk }); i >= 0 {
 			s.Zone = members[i].Zone
-			change.Seats = append(change.Seats, s)
+			change.VoterSet = append(change.VoterSet, s)
 		} else {
 			cc.Changes = append(cc.Changes, &pb.ConfChangeSingle{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(s.ID)})
 		}
 	}
 	for _, m := range members {
-		if !c.state().Seated(m.Disk) {
-			change.Seats = append(change.Seats, state.Seat{ID: id, Name: m.Name, Zone: m.Zone, Disk: m.Disk})
+		if !c.state().IsVoter(m.Disk) {
+			change.VoterSet = append(change.VoterSet, state.Voter{ID: id, Name: m.Name, Zone: m.Zone, Disk: m.Disk})
 			cc.Changes = append(cc.Changes, &pb.ConfChangeSingle{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(id)})
 			id++
 		}
 	}
 	if len(cc.Changes) > 0 {
-		c.proposeSeats(cc, change)
+		c.proposeConfChange(cc, change)
 	}
 	return len(cc.Changes) > 0
 }
 
-// proposeSeats may fail while the office is handed over. The next coordinator then proposes anew.
-func (c *coordinator) proposeSeats(cc *pb.ConfChangeV2, change *state.Change) {
+// proposeConfChange may fail while the office is handed over. The next coordinator then proposes anew.
+func (c *coordinator) proposeConfChange(cc *pb.ConfChangeV2, change *state.Change) {
 	cc.Context = wire.EncodeEntry(&state.Entry{Change: change})
 	c.raft.ProposeConfChange(cc)
 }
@@ -214,14 +214,14 @@ func (c *coordinator) owesLeases() bool {
 // handOver asks another voter of the view to become the coordinator. It reports whether there is one.
 func (c *coordinator) handOver() bool {
 	retiring := c.retiring()
-	mayInherit := func(s state.Seat) bool {
+	mayInherit := func(s state.Voter) bool {
 		return slices.ContainsFunc(c.processes, func(p *process) bool {
-			hasSeat := p.member && p.record.Disk == s.Disk
+			isThatVoter := p.member && p.record.Disk == s.Disk
 			fit := !p.unfit && !retiring[p]
-			return hasSeat && fit && c.isResponsive(p)
+			return isThatVoter && fit && c.isResponsive(p)
 		})
 	}
-	heirs := slices.DeleteFunc(slices.Clone(c.state().Seats), func(s state.Seat) bool {
+	heirs := slices.DeleteFunc(slices.Clone(c.state().VoterSet), func(s state.Voter) bool {
 		return s.Disk == c.self.Disk || !mayInherit(s)
 	})
 	if len(heirs) > 0 && c.raft.BasicStatus().LeadTransferee == 0 {
