@@ -147,7 +147,7 @@ func (s *Serf) ForceLeave(ctx context.Context, name string, prune bool) error {
 	if m.Live() || read(s, func(c *core.Core) bool { return c.IsHidden(name) }) {
 		return fmt.Errorf("%w: %q", ErrMemberAlive, name)
 	}
-	if !known && !read(s, func(c *core.Core) bool { return c.Seeks(name) }) {
+	if !known && !read(s, func(c *core.Core) bool { return c.Reconnects(name) }) {
 		return fmt.Errorf("%w: %q", ErrUnknownMember, name)
 	}
 	return s.forceLeave(ctx, name, prune)

@@ -74,7 +74,7 @@ func TestCheckNotices(t *testing.T) {
 				s.dial(now, swim.Dial{Kind: swim.DialHeal, To: b.Endpoint()}, nil)
 			}
 		}, "streams for"},
-		{"looks for one that is here", func(s *Core, now time.Time, b *member) { s.seek(now, b) }, "which is here"},
+		{"looks for one that is here", func(s *Core, now time.Time, b *member) { s.startReconnect(now, b) }, "which is here"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s, now := loneCore(nil)

@@ -40,8 +40,8 @@ func (c *Core) setHealTimer(now time.Time) {
 	}
 }
 
-// seek begins to look for a member that was declared dead.
-func (c *Core) seek(now time.Time, m *member) {
+// startReconnect begins to look for a member that was declared dead.
+func (c *Core) startReconnect(now time.Time, m *member) {
 	if c.p.HealInterval > 0 {
 		c.heal.Lost(now, m, c.reconcile.ClusterIDs())
 		c.setHealTimer(now)

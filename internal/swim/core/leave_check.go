@@ -151,7 +151,7 @@ func (c *Core) acceptLeave(now time.Time, m *member) {
 	}
 	c.markGone(now, m, swim.Left)
 	if 2*c.table.Live() <= c.table.Len() && !detailsOf(m).unheard {
-		c.seek(now, m)
+		c.startReconnect(now, m)
 	}
 	c.nameIsFree(now, m)
 }

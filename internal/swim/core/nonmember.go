@@ -91,7 +91,7 @@ func (c *Core) vouchedFor(now time.Time, n *swim.Record) bool {
 // takesOnTrust reports whether a member counts as heard because its own host has announced it, and counts that
 // member. It returns false for the name of a lost member, because the search for that member would end.
 func (c *Core) takesOnTrust(now time.Time, name string) bool {
-	return !c.heal.Seeks(name) && c.gate.Trusts(now)
+	return !c.heal.Reconnects(name) && c.gate.Trusts(now)
 }
 
 // setUnheard marks m as unheard or as heard.
@@ -167,7 +167,7 @@ func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 	if !c.mayAskNonMember(now) {
 		return
 	}
-	if c.heal.SeeksAt(a.Node, c.gate.Sender()) {
+	if c.heal.ReconnectsAt(a.Node, c.gate.Sender()) {
 		c.heal.Announced(now, string(a.Node))
 		c.gate.ReadsNonMember(now)
 		c.setHealTimer(now)

@@ -113,7 +113,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
 	resume := metaChanged && flags&swim.FlagWires != 0 && c.brokenWireCounts(now, m, a.Incarnation)
 	c.endChecks(now, m)
-	returned := c.heal.SeeksAt(a.Node, swim.AddrPort(a.Addr, port)) // then it has answered before
+	returned := c.heal.ReconnectsAt(a.Node, swim.AddrPort(a.Addr, port)) // then it has answered before
 	c.takeIncarnation(now, m, a)
 	if old.Wired() && (old.State != swim.Alive || !metaChanged) {
 		c.wires.recordRefutation(now, m)

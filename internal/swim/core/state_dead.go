@@ -155,7 +155,7 @@ func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 	if state == swim.Left {
 		c.forgive(n.Name)
 	} else if !detailsOf(m).unheard {
-		c.seek(now, m)
+		c.startReconnect(now, m)
 	}
 	c.watchedGone(now, m)
 	c.reconcile.Stale.Remove(n.Name)

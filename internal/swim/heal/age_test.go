@@ -51,7 +51,7 @@ func TestRecentLossesComeFirst(t *testing.T) {
 		h.lose(&now, fmt.Sprint(i), time.Minute)
 	}
 	for i := range pods {
-		if kept := h.Seeks(fmt.Sprint(i)); kept != (i >= pods-maxLost) {
+		if kept := h.Reconnects(fmt.Sprint(i)); kept != (i >= pods-maxLost) {
 			t.Errorf("loss %d is remembered: %v", i, kept)
 		}
 	}

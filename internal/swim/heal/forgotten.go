@@ -16,8 +16,8 @@ import (
 func (h *Search) Forgotten(now time.Time, name string) {
 	for i := range h.seeds {
 		s := &h.seeds[i]
-		stillSought := s.Answered && !s.since.IsZero()
-		if stillSought && s.forgot == "" && s.had(name) {
+		stillTried := s.Answered && !s.since.IsZero()
+		if stillTried && s.forgot == "" && s.had(name) {
 			s.forgot, s.since = name, now
 			h.expediteSeed(s)
 		}

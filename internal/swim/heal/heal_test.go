@@ -81,7 +81,7 @@ func TestInventedMembersEndNoSearchForALostOne(t *testing.T) {
 	for i := range 10 * maxLost {
 		h.die(now, h.join(now, fmt.Sprint(i), 9))
 	}
-	if !h.SeeksAt([]byte("b"), b.Addr()) {
+	if !h.ReconnectsAt([]byte("b"), b.Addr()) {
 		t.Error("b is forgotten")
 	}
 }

@@ -148,11 +148,11 @@ func (h *Search) Members() (nodes []*swim.Node) {
 	return nodes
 }
 
-// Seeks reports whether this node looks for a lost member of that name.
-func (h *Search) Seeks(name string) bool { return h.named(name) != nil }
+// Reconnects reports whether this node looks for a lost member of that name.
+func (h *Search) Reconnects(name string) bool { return h.named(name) != nil }
 
-// SeeksAt reports whether this node looks for a lost member of that name at that address.
-func (h *Search) SeeksAt(name []byte, at netip.AddrPort) bool {
+// ReconnectsAt reports whether this node looks for a lost member of that name at that address.
+func (h *Search) ReconnectsAt(name []byte, at netip.AddrPort) bool {
 	return slices.ContainsFunc(h.lost, func(l lost) bool { return l.node.Name == string(name) && l.node.AddrPort() == at })
 }
 
@@ -162,7 +162,7 @@ func (h *Search) KnewAt(name []byte, at netip.AddrPort) bool {
 	if m := h.table.Find(name); m != nil && m.Addr() == at {
 		return true
 	}
-	return h.SeeksAt(name, at)
+	return h.ReconnectsAt(name, at)
 }
 
 // named returns the lost member of that name, or nil.

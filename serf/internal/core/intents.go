@@ -146,7 +146,7 @@ func (c *Core) keepEarlyIntent(now time.Time, in message.Intent, guessed bool) b
 		return false
 	}
 	c.early[in.Node] = earlyIntent{in.LTime, in.Leave, guessed, now.Add(c.p.IntentTimeout), now}
-	if in.Leave && (!guessed || c.Seeks(in.Node)) { // a push/pull may name thousands that have left
+	if in.Leave && (!guessed || c.Reconnects(in.Node)) { // a push/pull may name thousands that have left
 		c.abandon(in.Node)
 	}
 	return true

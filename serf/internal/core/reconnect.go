@@ -175,8 +175,8 @@ func (s *search) forget(name string) {
 	delete(s.awaited, name)
 }
 
-// Seeks reports whether this node looks for a name that is no member.
-func (c *Core) Seeks(name string) bool {
+// Reconnects reports whether this node looks for a name that is no member.
+func (c *Core) Reconnects(name string) bool {
 	return c.search.previous[name] != "" || slices.ContainsFunc(c.search.reaped, func(r Contact) bool { return r.Name == name })
 }
 
