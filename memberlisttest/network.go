@@ -213,7 +213,7 @@ func (n *Network) change(f func(now time.Time)) {
 	now := time.Now()
 	f(now)
 	for _, c := range n.conns {
-		c.in.settle(now)
+		c.in.applyTopology(now)
 		c.in.changed.signal()
 	}
 	n.changed.signal()

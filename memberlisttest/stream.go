@@ -38,7 +38,7 @@ func (p *pipe) send(now time.Time, s segment) {
 		p.lost += len(s.data)
 		return
 	}
-	p.settle(now)
+	p.applyTopology(now)
 	s.due = p.due(now, len(s.data))
 	p.flight = append(p.flight, s)
 	p.waiting += len(s.data)
@@ -72,10 +72,10 @@ func (p *pipe) land(now time.Time) {
 	}
 }
 
-// settle must be called whenever the topology changes. Segments that were due before the
+// applyTopology must be called whenever the topology changes. Segments that were due before the
 // link was blocked have arrived; the others are sent again when the link is open again,
 // or when its StreamLoss changes. Network.mu is held.
-func (p *pipe) settle(now time.Time) {
+func (p *pipe) applyTopology(now time.Time) {
 	p.land(now)
 	blocked := p.network.topology.streamBlocked(p.link.from, p.link.to)
 	loss := p.network.topology.on(p.link.from, p.link.to).StreamLoss

@@ -27,7 +27,7 @@ func (s *Serf) decide(input func(c *core.Core, now time.Time)) (fx core.Effects)
 		s.takeRecords(now)
 		input(s.core, now)
 		fx = s.core.Take()
-		s.settle(now, &fx)
+		s.applyEffects(now, &fx)
 	}
 	return fx
 }
@@ -49,8 +49,8 @@ func read[T any](s *Serf, ask func(*core.Core) T) T {
 	return ask(s.core)
 }
 
-// settle carries out the effects whose order matters. They only touch memory. s.mu must be held.
-func (s *Serf) settle(now time.Time, fx *core.Effects) {
+// applyEffects carries out the effects whose order matters. They only touch memory. s.mu must be held.
+func (s *Serf) applyEffects(now time.Time, fx *core.Effects) {
 	for _, done := range fx.Completed {
 		s.waits[done.Ticket] <- done.Sent // has room
 		delete(s.waits, done.Ticket)

@@ -70,6 +70,6 @@ func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
 		c.open(&stream{opener: n, dial: s.dial, name: s.name}, c.at(s.to), streamTimeout)
 	default:
 		n.Core.Reconciler().DeltaSyncEnded(side)
-		c.endStream(id, side.Ended == swim.Settled)
+		c.endStream(id, side.Ended == swim.Synced)
 	}
 }

@@ -47,7 +47,7 @@ func (c *Case) Run(trace *Trace) (r Result) {
 	cluster.Run(c.Ends)
 	cluster.calm()
 	if live := cluster.live(); len(live) > 0 {
-		r.Rule, r.Err = c.settle(cluster, &live[0].Params, &r)
+		r.Rule, r.Err = c.checkRecovery(cluster, &live[0].Params, &r)
 	}
 	if cluster.err != nil {
 		r.Rule, r.Err = cluster.rule, cluster.err
@@ -66,9 +66,9 @@ const (
 	healLimit = 10
 )
 
-// settle checks the rules about a cluster whose faults have ended. It returns the name of a violated rule, and
+// checkRecovery checks the rules about a cluster whose faults have ended. It returns the name of a violated rule, and
 // the violation.
-func (c *Case) settle(cluster *Cluster, p *swim.Params, r *Result) (rule string, err error) {
+func (c *Case) checkRecovery(cluster *Cluster, p *swim.Params, r *Result) (rule string, err error) {
 	agree := func(limit time.Duration) bool {
 		return cluster.RunUntil(limit, p.ProbeInterval, func() bool { return cluster.Disagreement() == "" })
 	}

@@ -36,7 +36,7 @@ type Ending uint8
 
 const (
 	Unfinished   Ending = iota // it goes on, or the stream has failed
-	Settled                    // both sides have all states that differ
+	Synced                     // both sides have all states that differ
 	TooDifferent               // whole tables must be exchanged
 	WholeTable                 // the listener does not compare, and has sent its table
 )

@@ -24,7 +24,7 @@ func TestStepQueuesNoticesBeforeWatchEvents(t *testing.T) {
 			return false
 		},
 	})
-	d.settle(&outcome{fx: swim.Effects{Notices: []swim.Notice{{}}, Watches: []swim.WatchChange{{}}}})
+	d.applyEffectsLocked(&outcome{fx: swim.Effects{Notices: []swim.Notice{{}}, Watches: []swim.WatchChange{{}}}})
 	if want := []string{"notices", "watch"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -24,7 +24,7 @@ func (d *Driver) run(f func(s *core.Core, now time.Time), direct bool) error {
 	f(d.swim, now)
 	pending := d.swim.Pending()
 	if pending {
-		start = d.settle(o)
+		start = d.applyEffectsLocked(o)
 	}
 	d.swim.Collect(before)
 	d.wakeup.set(now, d.swim.NextDeadline())
@@ -40,10 +40,10 @@ func (d *Driver) run(f func(s *core.Core, now time.Time), direct bool) error {
 	return d.perform(o, now, direct)
 }
 
-// settle publishes the health score, chooses the encryption of packets, collects the waits that are over, lets
+// applyEffectsLocked publishes the health score, chooses the encryption of packets, collects the waits that are over, lets
 // wires send a close notification, and queues the notices. The caller must hold d.mu. settle reports whether the
 // caller must call Outputs.Deliver.
-func (d *Driver) settle(o *outcome) (start bool) {
+func (d *Driver) applyEffectsLocked(o *outcome) (start bool) {
 	if score := d.swim.Health(); score != d.Health() {
 		d.health.Store(int64(score))
 	}

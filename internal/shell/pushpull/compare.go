@@ -58,7 +58,7 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 		return nil, err
 	}
 	e.driver.Step(func(s *core.Core, _ time.Time) { s.Reconciler().DeltaSyncEnded(&delta) })
-	if delta.Ended == swim.Settled {
+	if delta.Ended == swim.Synced {
 		e.report.Meter.Report(meter.SyncDifferences, delta.Differences)
 	} else {
 		e.report.Meter.Report(meter.SyncWhole, 1)
@@ -142,7 +142,7 @@ func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser fu
 			user = in.user
 		}
 	}
-	if delta.Ended != swim.Settled || !hello.sync.User {
+	if delta.Ended != swim.Synced || !hello.sync.User {
 		return nil, nil
 	}
 	return e.inbox.UserState(user, false), nil

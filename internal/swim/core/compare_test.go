@@ -132,7 +132,7 @@ func TestComparisonCostsByTheDifference(t *testing.T) {
 			}
 			x, kinds, size := compare(t, a, b)
 			t.Logf("%5d members, %3d changed: %5d bytes in %d messages", members, changed, size, len(kinds))
-			if x.Ended != swim.Settled || x.Differences != changed {
+			if x.Ended != swim.Synced || x.Differences != changed {
 				t.Errorf("%d members, %d changed: the comparison ended as %+v after %v, want Settled with one difference for each change", members, changed, x, kinds)
 			}
 			if a.ViewHash() != b.ViewHash() {
@@ -414,7 +414,7 @@ func (v *viewer) roundsOf(d time.Duration, end DeltaSync) (kinds string) {
 }
 
 func TestRoundsOfPushPull(t *testing.T) {
-	equal := DeltaSync{Ended: swim.Settled}
+	equal := DeltaSync{Ended: swim.Synced}
 	count := func(kinds string) [3]int {
 		b := []byte(kinds)
 		return [3]int{bytes.Count(b, []byte("T")), bytes.Count(b, []byte("C")), bytes.Count(b, []byte("x"))}
@@ -524,7 +524,7 @@ func TestJoiningALargeClusterIsSilent(t *testing.T) {
 		if v.Queued() != want || v.table.Live() != members {
 			t.Errorf("%d of %d members, updates about %d", v.table.Live(), members, v.Queued())
 		}
-		if got := v.roundsOf(5*time.Second, DeltaSync{Ended: swim.Settled}); got != "x" {
+		if got := v.roundsOf(5*time.Second, DeltaSync{Ended: swim.Synced}); got != "x" {
 			t.Errorf("%d members: rounds %s", members, got)
 		}
 	}
@@ -542,7 +542,7 @@ func TestMassStartHastensComparisons(t *testing.T) {
 		join(1 + i)
 	}
 	v.ForgetUpdates()
-	equal, during := DeltaSync{Ended: swim.Settled}, ""
+	equal, during := DeltaSync{Ended: swim.Synced}, ""
 	for i := range 500 { // for ten seconds
 		join(2000 + i)
 		until := v.now.Add(20 * time.Millisecond)

@@ -98,8 +98,8 @@ func (h heartbeat) maybeProbe(c *Core, now time.Time) {
 }
 
 func (h heartbeat) onAck(c *Core, now time.Time, in *swim.Message) {
-	settled := h.Acked(now, in.Received, in.Ack.SeqNo, &c.fx.Watches)
-	h.forgetPings(c, settled)
+	finished := h.Acked(now, in.Received, in.Ack.SeqNo, &c.fx.Watches)
+	h.forgetPings(c, finished)
 }
 
 func (h heartbeat) onNack(*Core, time.Time, swim.Endpoint) {}

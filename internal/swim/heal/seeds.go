@@ -121,7 +121,7 @@ func (h *Search) dropOldestSeed() {
 // SeedReached says that the node of that name has answered at an address of the seed arg.
 func (h *Search) SeedReached(arg string, at netip.AddrPort, name string) {
 	if s := h.seedOf(arg); s != nil {
-		h.settleAt(s, at, name)
+		h.setSeedNode(s, at, name)
 	}
 }
 
@@ -135,7 +135,7 @@ func (h *Search) SeedIsMember(arg string, at netip.AddrPort, name string) {
 	}
 	hasAnswered := m.RTT.Mean > 0
 	if hasAnswered || s.nodeAt(at) == nil {
-		h.settleAt(s, at, name)
+		h.setSeedNode(s, at, name)
 	}
 }
 
@@ -146,8 +146,8 @@ func (h *Search) SeedRefused(arg string) {
 	}
 }
 
-// settleAt makes a node the resident at an address of s. If there is no room, it takes the place of the oldest that is gone.
-func (h *Search) settleAt(s *seed, at netip.AddrPort, name string) {
+// setSeedNode makes a node the resident at an address of s. If there is no room, it takes the place of the oldest that is gone.
+func (h *Search) setSeedNode(s *seed, at netip.AddrPort, name string) {
 	m := h.table.Named(name)
 	r := seedNode{at: at, name: name, advertised: m != nil && m.Addr() == at}
 	s.nodes = slices.DeleteFunc(s.nodes, func(old seedNode) bool { return old.at == r.at })
@@ -389,7 +389,7 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 		s := &h.seeds[i]
 		if m.RTT.Mean > 0 && (s.Addr == at || s.nodeAt(at) != nil) {
 			s.Answered = true
-			h.settleAt(s, at, m.Name())
+			h.setSeedNode(s, at, m.Name())
 		}
 		went := s.had(m.Name())
 		if went {

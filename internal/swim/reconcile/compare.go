@@ -90,7 +90,7 @@ func (r *Reconciler) Respond(exchange *DeltaSync, in *wire.Sync, cluster []byte)
 		if in.User {
 			out.Sync.Kind = wire.SyncGive
 		} else {
-			exchange.Ended = swim.Settled
+			exchange.Ended = swim.Synced
 		}
 	case wire.SyncSymbols:
 		if r.cluster.Intersects(swim.ReceivedIDs(cluster)) {
@@ -105,11 +105,11 @@ func (r *Reconciler) Respond(exchange *DeltaSync, in *wire.Sync, cluster []byte)
 		}
 		out = r.symbolsTurn(exchange, ask)
 	case wire.SyncGive:
-		exchange.Ended = swim.Settled
+		exchange.Ended = swim.Synced
 		exchange.Differences = len(in.Ranks)
 		out = swim.Turn{Sync: wire.Sync{Kind: wire.SyncLast}, Entries: r.entriesAt(in.Ranks)}
 	case wire.SyncLast:
-		exchange.Ended = swim.Settled
+		exchange.Ended = swim.Synced
 	}
 	exchange.said = out.Sync.Kind
 	return out, nil
@@ -153,7 +153,7 @@ func (r *Reconciler) answerHello(x *DeltaSync, in *wire.Sync, cluster []byte) (o
 	x.share = symbolShare(size)
 	switch {
 	case in.Members == size && in.View == r.table.Fingerprint():
-		x.Ended, out.Sync.Kind = swim.Settled, wire.SyncEqual
+		x.Ended, out.Sync.Kind = swim.Synced, wire.SyncEqual
 	case bothHaveIDs && !r.cluster.Intersects(ids), sizeGap > uint32(x.share/2), in.Ask == 0:
 		x.Ended = swim.TooDifferent
 		return swim.Turn{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: size}}

@@ -128,7 +128,7 @@ func (r *Reconciler) triesHello() bool {
 // DeltaSyncEnded handles the end of a Comparison that this node has begun.
 func (r *Reconciler) DeltaSyncEnded(x *DeltaSync) {
 	switch x.Ended {
-	case swim.Settled:
+	case swim.Synced:
 		r.wholes = 0
 		r.differed = uint8(min(x.elements, maxFirstSymbols))
 		r.cost += int32(x.symbols + 2*x.Differences)
