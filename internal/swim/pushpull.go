@@ -48,8 +48,8 @@ type Seed struct {
 	Answered bool           // another node has answered there
 }
 
-// Sighting is what a node said in a push/pull in which this node sent no members.
-type Sighting struct {
+// PeerInfo is what a node said in a push/pull in which this node sent no members.
+type PeerInfo struct {
 	At      Endpoint // the address that was dialed
 	Cluster []byte   // from the header of the push/pull
 	Members int      // the length of the node's table
@@ -58,7 +58,7 @@ type Sighting struct {
 
 // Itself returns the entry of the node that has answered, or nil if that is not known. Nodes of this library,
 // which have an id, send their own entry first.
-func (s *Sighting) Itself() *wire.NodeState {
+func (s *PeerInfo) Itself() *wire.NodeState {
 	if len(s.States) > 0 && (len(s.Cluster) > 0 || s.Members == 1) {
 		return &s.States[0]
 	}
@@ -71,7 +71,7 @@ func (s *Sighting) Itself() *wire.NodeState {
 }
 
 // HasLeft reports whether the node that has answered has left, so that no join makes it a member.
-func (s *Sighting) HasLeft() bool {
+func (s *PeerInfo) HasLeft() bool {
 	if itself := s.Itself(); itself != nil {
 		return State(itself.State) == Left
 	}
@@ -81,7 +81,7 @@ func (s *Sighting) HasLeft() bool {
 }
 
 // Names returns the names of the members for a log line.
-func (s *Sighting) Names() string {
+func (s *PeerInfo) Names() string {
 	var seen NameList
 	for i := range s.States {
 		if State(s.States[i].State) < Dead {

@@ -211,7 +211,7 @@ func (j *Joiner) Answering(ctx context.Context, addresses []string) []string {
 		if a.err != nil && ctx.Err() == nil {
 			j.report.Seeds.Tried(to.Addr, &Failure{Address: to.String(), Err: a.err})
 		}
-		if a.err == nil && !a.table.Sighting(to).HasLeft() {
+		if a.err == nil && !a.table.PeerInfo(to).HasLeft() {
 			answering[a.index] = addresses[a.index]
 		}
 	}

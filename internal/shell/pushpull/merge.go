@@ -83,7 +83,7 @@ func (e *Exchanger) ReportMerger(remote *Remote) {
 	names, apart := "", true
 	remote.batches(false, func(states []wire.NodeState) bool {
 		if names == "" { // one batch has enough names for a line
-			names = (&swim.Sighting{States: states}).Names()
+			names = (&swim.PeerInfo{States: states}).Names()
 		}
 		apart = !slices.ContainsFunc(states, common)
 		return apart

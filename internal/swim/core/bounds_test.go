@@ -170,7 +170,7 @@ func TestForgedUpdatesHaveNoLastingEffect(t *testing.T) {
 				t.Errorf("%+v tells the host about the members", d)
 			}
 			looks++
-			other := &swim.Sighting{At: d.To, Cluster: make([]byte, swim.ClusterIDLen), Members: 2}
+			other := &swim.PeerInfo{At: d.To, Cluster: make([]byte, swim.ClusterIDLen), Members: 2}
 			if s.Recognize(now, d.ID, other) || s.heal.Next().IsZero() || !s.Search().NoSeed() {
 				t.Error("another cluster was recognized, or the seed was forgotten")
 			}

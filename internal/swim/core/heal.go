@@ -100,7 +100,7 @@ func (c *Core) PostponeSeed(now time.Time, id swim.DialID) bool {
 
 // Recognize decides whether the shell exchanges tables with the node whose table a dial has read. With Peek, that
 // node must belong to this node's cluster.
-func (c *Core) Recognize(now time.Time, id swim.DialID, s *swim.Sighting) bool {
+func (c *Core) Recognize(now time.Time, id swim.DialID, s *swim.PeerInfo) bool {
 	d, known := c.dials[id]
 	if !known || c.leaving {
 		return false

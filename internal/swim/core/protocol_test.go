@@ -222,7 +222,7 @@ func (r *protocolRunner) aliveOf(c script.Command, words []string) wire.Alive {
 // look tells the core what it has seen at the address of a node: the first letters of the
 // ids of the cluster, and the members.
 func (r *protocolRunner) look(c script.Command) {
-	seen := swim.Sighting{At: endpointOf(c.Arg("at", "b")), Cluster: idsOf(c.Arg("cluster", "")), States: r.states(c)}
+	seen := swim.PeerInfo{At: endpointOf(c.Arg("at", "b")), Cluster: idsOf(c.Arg("cluster", "")), States: r.states(c)}
 	seen.Members = len(seen.States)
 	ours := r.s.Recognize(r.now, swim.DialID(r.num(c, "id", "1")), &seen)
 	fmt.Fprintf(&r.out, "ours: %v\n", ours)

@@ -34,7 +34,7 @@ import (
 //
 // An attacker with the key who reaches both sides of a partition can answer in the names of the
 // lost members, at its own address. The sides may then stay apart until the program calls Join.
-func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, peer *swim.Sighting, cluster swim.ClusterIDs) (ours, report bool) {
+func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, peer *swim.PeerInfo, cluster swim.ClusterIDs) (ours, report bool) {
 	if kind == swim.DialSeed && peer.HasLeft() {
 		return false, false // its process has not ended yet
 	}
@@ -70,7 +70,7 @@ func (h *Search) Recognize(now time.Time, kind swim.DialKind, to swim.Endpoint, 
 }
 
 // isFormerSeedNode reports whether the seen node has the name of a resident of these seeds.
-func isFormerSeedNode(seen *swim.Sighting, seeds []*seed) bool {
+func isFormerSeedNode(seen *swim.PeerInfo, seeds []*seed) bool {
 	itself := seen.Itself()
 	if itself == nil {
 		return false
@@ -80,7 +80,7 @@ func isFormerSeedNode(seen *swim.Sighting, seeds []*seed) bool {
 
 // listsKnownMember reports whether the table that was seen has a member by a name and at an address
 // that this node knows. The table's owner counts only if it is alone.
-func (h *Search) listsKnownMember(to swim.Endpoint, seen *swim.Sighting, alone bool) bool {
+func (h *Search) listsKnownMember(to swim.Endpoint, seen *swim.PeerInfo, alone bool) bool {
 	return slices.ContainsFunc(seen.States, func(r wire.NodeState) bool {
 		at := swim.AddrPort(r.Addr, h.p.PortOf(r.Port))
 		isOwner := at == seen.At.Addr || string(r.Name) == to.Name
@@ -90,7 +90,7 @@ func (h *Search) listsKnownMember(to swim.Endpoint, seen *swim.Sighting, alone b
 
 // foundNonMember ends the search at an address where a dial has found another cluster. A seed that has answered is
 // tried on, because its member may get the address back.
-func (h *Search) foundNonMember(to swim.Endpoint, seen *swim.Sighting, seeds []*seed) (report bool) {
+func (h *Search) foundNonMember(to swim.Endpoint, seen *swim.PeerInfo, seeds []*seed) (report bool) {
 	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return l.node.AddrPort() == seen.At.Addr || l.node.Name == to.Name })
 	reported := false
 	for _, s := range seeds {

@@ -63,7 +63,7 @@ func (c *Core) acceptEvent(now time.Time, e message.Event, from source) bool {
 	}
 	h := &c.history
 	hash := maphash.Comparable(h.seed, [2]uint64{maphash.Bytes(h.seed, e.Name), maphash.Bytes(h.seed, e.Payload)})
-	fresh, passOn, tooOld := c.events.add(sighting{e.LTime, hash, from == byPushPull})
+	fresh, passOn, tooOld := c.events.add(messageKey{e.LTime, hash, from == byPushPull})
 	if tooOld && from == byGossip { // a member that is behind has old events in each push/pull
 		c.Drop(TooOld, "the user event "+string(e.Name))
 	}

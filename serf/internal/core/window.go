@@ -16,16 +16,16 @@ type window struct {
 	clock        clock
 	size         int // EventBuffer or QueryBuffer
 	start, floor uint64
-	seen         []sighting // ascending
-	swept        uint64     // the clock at the last call of shrink
+	seen         []messageKey // ascending
+	swept        uint64       // the clock at the last call of shrink
 
 	missed          uint64 // times that have become old without a message, since the last call of shrink
 	counted         uint64 // lower times are in missed, or are from before a join; 0 until the first time is known
 	first, distinct uint64 // the lowest time that was seen, and the number of different ones
 }
 
-// sighting identifies a message. id is the ID of a query, or a hash of an event.
-type sighting struct {
+// messageKey identifies a message. id is the ID of a query, or a hash of an event.
+type messageKey struct {
 	time, id uint64
 	pulled   bool // it has come only by push/pull so far
 }
@@ -41,8 +41,8 @@ const (
 
 // add remembers a message whose time the clock has seen. If the message is neither fresh nor too
 // old, it is a copy or is ignored. passOn says that it has come by gossip for the first time.
-func (w *window) add(s sighting) (fresh, passOn, tooOld bool) {
-	i, seen := slices.BinarySearchFunc(w.seen, s, func(a, b sighting) int {
+func (w *window) add(s messageKey) (fresh, passOn, tooOld bool) {
+	i, seen := slices.BinarySearchFunc(w.seen, s, func(a, b messageKey) int {
 		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.id, b.id))
 	})
 	if seen && w.seen[i].pulled && !s.pulled {
