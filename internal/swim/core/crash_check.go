@@ -178,7 +178,7 @@ func (a *crashCheck) refuteTime() time.Duration { return a.timeout * 3 / 4 }
 // enough. While the crash check lasts, it pings the member again.
 func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
-	silenceMisleads := a.paused || c.health.Starved() || c.crashChecks.wiresAreReset(now)
+	silenceMisleads := a.paused || c.health.CPUStarved() || c.crashChecks.wiresAreReset(now)
 	silenceIsEvidence := a.refusals > 0 || !silenceMisleads
 	if silent >= max(c.p.CrashCheckTime(), crashCheckTimeouts*a.timeout) || c.health.WithinIsolationTimeout(now) {
 		if !silenceIsEvidence || !a.declareCrashed(c, now) {

@@ -28,8 +28,8 @@ func TestOverloadEndsWithinSecondsOfTimelyAcks(t *testing.T) {
 	s, began := starvedCore()
 	s.handleSuspect(began, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m2")})
 	answerOthers(s, began, 12*time.Second)
-	if s.health.Starved() || s.health.Overloaded() {
-		t.Errorf("starved: %v; the lag is %v", s.health.Starved(), lagOf(s))
+	if s.health.CPUStarved() || s.health.Overloaded() {
+		t.Errorf("starved: %v; the lag is %v", s.health.CPUStarved(), lagOf(s))
 	}
 }
 
@@ -73,7 +73,7 @@ func TestRecoveryTakesThreeTimelyAcksInARow(t *testing.T) {
 				s.health.ObserveAck(rtt, false)
 			}
 		}
-		if s.health.Starved() != tt.starved {
+		if s.health.CPUStarved() != tt.starved {
 			t.Errorf("%v: starved is %v", tt.events, !tt.starved)
 		}
 	}

@@ -188,7 +188,7 @@ func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 }
 
 func (c *Core) mayAskNonMember(now time.Time) bool {
-	return c.gate.MayReadNonMember(now) && !c.leaving && !c.health.Starved()
+	return c.gate.MayReadNonMember(now) && !c.leaving && !c.health.CPUStarved()
 }
 
 // handleGossip handles an alive message that came in a packet.

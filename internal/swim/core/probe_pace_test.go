@@ -256,7 +256,7 @@ func TestPauseStarvesANodeWithTwoMembers(t *testing.T) {
 		s, _ := crowdedCore(others, nil)
 		s.adjustHealth(1)
 		s.health.Paused(0)
-		if s.health.Starved() != want {
+		if s.health.CPUStarved() != want {
 			t.Errorf("%d others: starved is %v", others, !want)
 		}
 	}
@@ -266,11 +266,11 @@ func TestPauseStarvesANodeWithTwoMembers(t *testing.T) {
 func TestLateAcksStarveANodeThatHasJustStarted(t *testing.T) {
 	s, _ := crowdedCore(2, nil)
 	s.health.ObserveLag(s.p.ProbeTimeout)
-	if !s.health.Starved() {
+	if !s.health.CPUStarved() {
 		t.Error("the first ack is late, and the node is not starved")
 	}
 	setLag(s, s.p.ProbeTimeout)
-	if s.health.Starved() {
+	if s.health.CPUStarved() {
 		t.Error("the node is starved on a link that is always slow")
 	}
 }

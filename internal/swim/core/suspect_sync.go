@@ -41,7 +41,7 @@ const streamAckLasts = 3
 // fetchRefutation lets a suspect refute that answers only over TCP, and so cannot use gossip. One push/pull tells it of
 // the suspicion, and a second one brings the refutation. It counts as the reminder of this interval.
 func (c *Core) fetchRefutation(now time.Time, m *member) {
-	maySync := c.p.PushPullInterval > 0 && !c.health.Starved()
+	maySync := c.p.PushPullInterval > 0 && !c.health.CPUStarved()
 	if m.State() != swim.Suspect || !maySync || now.Sub(c.reminded) < c.p.ProbeInterval {
 		return
 	}

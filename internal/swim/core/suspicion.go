@@ -199,8 +199,8 @@ func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 			return
 		}
 	}
-	if left := sp.maxDeadline(c).Sub(now); left > 0 && c.health.Starved() && !sp.refused {
-		sp.waitWhileStarved(c, now, m, left)
+	if left := sp.maxDeadline(c).Sub(now); left > 0 && c.health.CPUStarved() && !sp.refused {
+		sp.extendWhileCPUStarved(c, now, m, left)
 		return
 	}
 	c.declareDead(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
@@ -243,9 +243,9 @@ func (s *suspicion) maxDeadline(c *Core) time.Time {
 	return s.start.Add(timeout)
 }
 
-// waitWhileStarved puts the verdict on m off, by left at most, because the refutation may wait in a
+// extendWhileCPUStarved puts the verdict on m off, by left at most, because the refutation may wait in a
 // queue. The members that confirmed may be starved too, so only the longest timeout binds.
-func (s *suspicion) waitWhileStarved(c *Core, now time.Time, m *member, left time.Duration) {
+func (s *suspicion) extendWhileCPUStarved(c *Core, now time.Time, m *member, left time.Duration) {
 	if s.finalProbe != nil && s.declaredDead { // the verdict comes only once, so its final probe must go on
 		c.timers.Set(now, &s.timer, now.Add(min(left, c.p.ProbeInterval)))
 		s.finalProbe.pingOverStream(c, now, now.Add(min(left, s.min)), s.finalProbe) // a refusal ends the wait

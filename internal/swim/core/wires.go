@@ -137,7 +137,7 @@ func (c *Core) tendWires(now time.Time) {
 			w = &wireEnd{member: m, at: m.Addr(), delayLeft: starvedDialDelay}
 			c.wires.ends = append(c.wires.ends, w)
 		}
-		if w.delay == 0 && !c.health.Starved() {
+		if w.delay == 0 && !c.health.CPUStarved() {
 			w.delayLeft = 0
 		}
 		w.delayLeft = max(0, w.delayLeft-1)

@@ -140,10 +140,10 @@ func (p *overload) lagTimeout() time.Duration { return p.lag * 3 / 2 }
 // Overloaded reports whether acks come late at present. Then a node begins no push/pull that only saves time.
 func (h *Health) Overloaded() bool { return h.LagTimeout() > h.p.ProbeTimeout }
 
-// Starved reports whether this node lacks processor time: it falls behind, or its health has not recovered from a pause.
+// CPUStarved reports whether this node lacks processor time: it falls behind, or its health has not recovered from a pause.
 // Only answered probes end that state. So a lone node is never starved, and a pause does not count with one other
 // member, which may be gone.
-func (h *Health) Starved() bool {
+func (h *Health) CPUStarved() bool {
 	recoversFromPause := h.table.Live() > 2 && h.score > 0 && h.overload.paused
 	return recoversFromPause || h.fallsBehind()
 }
