@@ -137,9 +137,9 @@ func (c *Core) queueUnknown(now time.Time, m *member) {
 func (c *Core) queueNewMember(now time.Time, m *member, class table.Class, unknown bool) {
 	n := update{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewMember: unknown && c.p.Identity.On}
 	headStart := min(2, c.pacer.TransmitLimit()/newMemberSaving)
-	if unknown && c.keyed(m) && c.reconcile.Storm(now, c.gossip.Len()) {
+	if unknown && c.keyed(m) && c.reconcile.DetectMassJoin(now, c.gossip.Len()) {
 		c.planSooner(now)
-		headStart = max(headStart, c.pacer.TransmitLimit()-reconcile.StormTransmits)
+		headStart = max(headStart, c.pacer.TransmitLimit()-reconcile.MassJoinTransmits)
 	}
 	c.queue(now, n, headStart)
 }

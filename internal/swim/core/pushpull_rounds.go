@@ -82,7 +82,7 @@ func (c *Core) syncAgain(now time.Time) {
 			c.pushPullAt(now, due)
 		}
 	}
-	if c.reconcile.Storming() { // a storm does not wait for that exchange
+	if c.reconcile.InMassJoin() { // a storm does not wait for that exchange
 		c.planSooner(now)
 	}
 }

@@ -45,16 +45,16 @@ type rounds struct {
 type Speed uint8
 
 const (
-	Steady Speed = iota // extra rounds, because gossip has cut updates short and some members may miss it
-	Fast                // extra rounds haste times as often, because programs wait until all members know each other
-	stormy              // regular rounds at once, with whole tables, which bring keys too: see Storm
+	Steady        Speed = iota // extra rounds, because gossip has cut updates short and some members may miss it
+	Fast                       // extra rounds haste times as often, because programs wait until all members know each other
+	massJoinSpeed              // regular rounds at once, with whole tables, which bring keys too: see Storm
 	speeds
 )
 
 // rounds returns how many rounds Hurry asks for.
 func (p Speed) rounds() uint8 {
-	if p == stormy {
-		return stormPulls
+	if p == massJoinSpeed {
+		return massJoinPulls
 	}
 	return extraRounds
 }
@@ -86,13 +86,13 @@ func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members 
 		return d, 1
 	}
 	mayDeltaSync := r.triesHello()
-	needsKeys := r.p.Identity.On && (r.wants(stormy) || lacksKeys)
+	needsKeys := r.p.Identity.On && (r.wants(massJoinSpeed) || lacksKeys)
 	d.Compare = mayDeltaSync && r.UsesDeltaSync() && !needsKeys
 	if at := now.Sub(r.table.Epoch()); at >= r.userDue {
 		d.User = true
 		r.userDue = at + r.p.PushPullInterval
 	}
-	r.count(stormy)
+	r.count(massJoinSpeed)
 	r.table.TrimSketch()
 	r.forgetTombstones(now)
 	return d, max(1, r.p.PushPullNodes)
@@ -186,8 +186,8 @@ func (r *Reconciler) count(speed Speed)      { r.expedited[speed] = max(r.expedi
 
 // Sooner returns the time of a round before the one at next, if one is wanted and there is time for it.
 func (r *Reconciler) Sooner(now, next time.Time) (due time.Time, ok bool) {
-	if r.wants(stormy) && next.After(now.Add(2*stormPause)) {
-		due = now.Add(stormPause + swim.RandomUpTo(r.rng, stormPause))
+	if r.wants(massJoinSpeed) && next.After(now.Add(2*massJoinDelay)) {
+		due = now.Add(massJoinDelay + swim.RandomUpTo(r.rng, massJoinDelay))
 		r.Regular(due)
 		return due, true
 	}
@@ -238,8 +238,8 @@ func (r *Reconciler) Soon(now time.Time) time.Time {
 // WantUserState lets the next regular round carry the user state, because the last ones have reached nobody.
 func (r *Reconciler) WantUserState() { r.userDue = 0 }
 
-// Storming reports whether the rounds that Storm has asked for are still to come.
-func (r *Reconciler) Storming() bool { return r.wants(stormy) }
+// InMassJoin reports whether the rounds that Storm has asked for are still to come.
+func (r *Reconciler) InMassJoin() bool { return r.wants(massJoinSpeed) }
 
 // joinSyncDelay is the shortest time between the two exchanges. The longest is twice that.
 const joinSyncDelay = time.Second
@@ -248,27 +248,27 @@ const joinSyncDelay = time.Second
 // gossip sends that update only a few times, and push/pulls fetch the rest: they carry just the keys that are missing.
 
 const (
-	// A storm begins when the gossip queue has updates about 1/stormShare of the members, and about stormUpdates
+	// A storm begins when the gossip queue has updates about 1/massJoinShare of the members, and about massJoinUpdates
 	// members or more. Below that, a push/pull would cost more than it saves.
-	stormShare   = 8
-	stormUpdates = 8
+	massJoinShare   = 8
+	massJoinUpdates = 8
 
-	// StormTransmits is how often the update about a newcomer is sent in a storm.
-	StormTransmits = 3
+	// MassJoinTransmits is how often the update about a newcomer is sent in a storm.
+	MassJoinTransmits = 3
 
-	// stormPulls push/pulls follow a storm, each after stormPause to twice that. One is not enough, because
+	// massJoinPulls push/pulls follow a storm, each after massJoinDelay to twice that. One is not enough, because
 	// the other member may have missed the same updates.
-	stormPulls = 2
-	stormPause = 100 * time.Millisecond
+	massJoinPulls = 2
+	massJoinDelay = 100 * time.Millisecond
 )
 
-// Storm reports whether many members join at once. If so, it asks for push/pulls. waiting is the length of the gossip queue.
-func (r *Reconciler) Storm(now time.Time, waiting int) bool {
-	lasts := r.expedited[stormy] == stormPulls // until the first push/pull, even if the queue is short for a moment
-	storm := lasts || waiting >= max(stormUpdates, r.table.Len()/stormShare)
-	if r.p.PushPullInterval <= 0 || !storm {
+// DetectMassJoin reports whether many members join at once. If so, it asks for push/pulls. waiting is the length of the gossip queue.
+func (r *Reconciler) DetectMassJoin(now time.Time, waiting int) bool {
+	lasts := r.expedited[massJoinSpeed] == massJoinPulls // until the first push/pull, even if the queue is short for a moment
+	massJoin := lasts || waiting >= max(massJoinUpdates, r.table.Len()/massJoinShare)
+	if r.p.PushPullInterval <= 0 || !massJoin {
 		return false
 	}
-	r.Expedite(now, stormy)
+	r.Expedite(now, massJoinSpeed)
 	return true
 }
