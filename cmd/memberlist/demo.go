@@ -60,7 +60,7 @@ nothing outside 127.0.0.1.`,
 			case *page:
 				return runPageDemo(*address, c.out, logs)
 			}
-			d := &demo{demoOptions: o, logs: logs, tell: narrator{w: c.out, start: time.Now()}}
+			d := &demo{demoOptions: o, logs: logs, narrator: narrator{w: c.out, start: time.Now()}}
 			return d.run()
 		}
 	},
@@ -68,10 +68,10 @@ nothing outside 127.0.0.1.`,
 
 type demo struct {
 	demoOptions
-	logs    io.Writer
-	tell    narrator
-	conf    *memberlist.Config // settings that all members have in common
-	members []*demoMember
+	logs     io.Writer
+	narrator narrator
+	conf     *memberlist.Config // settings that all members have in common
+	members  []*demoMember
 
 	// Of the child process, once it has joined:
 	wired     time.Time // when its wires are open
@@ -101,23 +101,23 @@ var errDemo = errors.New("a step did not happen")
 
 func (d *demo) run() error {
 	d.conf = demoConfig("", d.logs)
-	d.tell.line("A cluster of %d members in this process, each with its own UDP and TCP socket", len(demoNames))
-	d.tell.line("on 127.0.0.1. Timing: the defaults of the LAN profile, that is a probe every")
-	d.tell.line("%s and gossip every %s. Times are seconds since the start.",
+	d.narrator.line("A cluster of %d members in this process, each with its own UDP and TCP socket", len(demoNames))
+	d.narrator.line("on 127.0.0.1. Timing: the defaults of the LAN profile, that is a probe every")
+	d.narrator.line("%s and gossip every %s. Times are seconds since the start.",
 		human.Duration(d.conf.ProbeInterval), human.Duration(d.conf.GossipInterval))
 	defer d.stop()
 	for i, step := range demoSteps {
-		d.tell.line("\nStep %d of %d: %s", i+1, len(demoSteps), step.title)
+		d.narrator.line("\nStep %d of %d: %s", i+1, len(demoSteps), step.title)
 		if err := step.run(d); err != nil {
-			d.tell.say("FAILED: %v", err)
-			d.tell.line("\nStep %d did not happen as it should; please report this with the output.", i+1)
+			d.narrator.say("FAILED: %v", err)
+			d.narrator.line("\nStep %d did not happen as it should; please report this with the output.", i+1)
 			return errDemo
 		}
 		if i < len(demoSteps)-1 {
 			time.Sleep(d.stepDelay)
 		}
 	}
-	d.tell.line("\nAll %d steps happened as they should, in %s.", len(demoSteps), human.Duration(time.Since(d.tell.start)))
+	d.narrator.line("\nAll %d steps happened as they should, in %s.", len(demoSteps), human.Duration(time.Since(d.narrator.start)))
 	return nil
 }
 
@@ -174,14 +174,14 @@ func until(timeout time.Duration, cond func() bool) bool {
 // all waits until told reports true for every member in ms. It returns how long after
 // begin the first and the last of them were told. what is for the error "birch and elm
 // did not <what> within 5s".
-func all(ms []*demoMember, begin time.Time, timeout time.Duration, what string, told func(*demoMember) (time.Time, bool)) (first, last time.Duration, err error) {
+func all(ms []*demoMember, begin time.Time, timeout time.Duration, what string, notified func(*demoMember) (time.Time, bool)) (first, last time.Duration, err error) {
 	var missing []*demoMember
 	ok := until(timeout, func() bool {
 		missing = nil
 		first = 0
 		last = 0
 		for _, m := range ms {
-			at, ok := told(m)
+			at, ok := notified(m)
 			if !ok {
 				missing = append(missing, m)
 				continue

@@ -45,14 +45,14 @@ func (d *demo) start() error {
 		d.members = append(d.members, m)
 	}
 	seed := d.members[demoSeed]
-	d.tell.say("%s listens on %s; it will be the seed", seed.name, seed.list.LocalNode().Address())
-	d.tell.say("%s listen too", listing(names(d.members[1:])))
+	d.narrator.say("%s listens on %s; it will be the seed", seed.name, seed.list.LocalNode().Address())
+	d.narrator.say("%s listen too", listing(names(d.members[1:])))
 	for _, m := range d.members {
 		if n := len(m.alive()); n != 1 {
 			return fmt.Errorf("%s should only know itself, but knows %d members", m.name, n)
 		}
 	}
-	d.tell.note("Each of them knows only itself.")
+	d.narrator.note("Each of them knows only itself.")
 	return nil
 }
 
@@ -65,7 +65,7 @@ func (d *demo) join() error {
 			return fmt.Errorf("%s could not join: %w", m.name, err)
 		}
 	}
-	d.tell.say("%s have joined through %s", listing(names(d.others(seed))), seed.name)
+	d.narrator.say("%s have joined through %s", listing(names(d.others(seed))), seed.name)
 	want := len(d.members)
 	_, last, err := all(d.members, begin, demoTimeout, "learn about everybody", func(m *demoMember) (time.Time, bool) {
 		return time.Now(), len(m.alive()) == want
@@ -73,15 +73,15 @@ func (d *demo) join() error {
 	if err != nil {
 		return err
 	}
-	d.tell.say("all %d know all %d, %s after the first began to join", want, want, human.Duration(last))
-	d.tell.note("They only spoke to %s; who joined after them they know from gossip.", seed.name)
+	d.narrator.say("all %d know all %d, %s after the first began to join", want, want, human.Duration(last))
+	d.narrator.note("They only spoke to %s; who joined after them they know from gossip.", seed.name)
 	return nil
 }
 
 func (d *demo) talk() error {
 	speaker := d.members[demoSpeaker]
 	others := d.others(speaker)
-	d.tell.say("%s sends the event %q with the payload %q", speaker.name, demoEvent, demoPayload)
+	d.narrator.say("%s sends the event %q with the payload %q", speaker.name, demoEvent, demoPayload)
 	begin := time.Now()
 	if err := speaker.node.UserEvent(demoEvent, []byte(demoPayload), false); err != nil {
 		return err
@@ -92,8 +92,8 @@ func (d *demo) talk() error {
 	if err != nil {
 		return err
 	}
-	d.tell.say("all %d others have heard it: the first after %s, the last after %s", len(others), human.Duration(first), human.Duration(last))
-	d.tell.note("An event rides on gossip: a member that hears it for the first time passes it on to %d others, a few times over.",
+	d.narrator.say("all %d others have heard it: the first after %s, the last after %s", len(others), human.Duration(first), human.Duration(last))
+	d.narrator.note("An event rides on gossip: a member that hears it for the first time passes it on to %d others, a few times over.",
 		d.conf.GossipNodes)
 	return nil
 }
@@ -101,7 +101,7 @@ func (d *demo) talk() error {
 func (d *demo) update() error {
 	updater := d.members[demoUpdater]
 	others := d.others(updater)
-	d.tell.say("%s changes its tags from %s to %s", updater.name, demoTags, demoNewTags)
+	d.narrator.say("%s changes its tags from %s to %s", updater.name, demoTags, demoNewTags)
 	begin := time.Now()
 	if err := updater.node.SetTags(demoNewTags); err != nil {
 		return fmt.Errorf("%s could not spread its tags: %w", updater.name, err)
@@ -113,13 +113,13 @@ func (d *demo) update() error {
 	if err != nil {
 		return err
 	}
-	d.tell.say("all %d others have them: the first after %s, the last after %s", len(others), human.Duration(first), human.Duration(last))
+	d.narrator.say("all %d others have them: the first after %s, the last after %s", len(others), human.Duration(first), human.Duration(last))
 	return nil
 }
 
 func (d *demo) ask() error {
 	leader := d.members[demoUpdater]
-	d.tell.say("%s sends the query %q to the members with %s", leader.name, demoQuery, demoTags)
+	d.narrator.say("%s sends the query %q to the members with %s", leader.name, demoQuery, demoTags)
 	response, err := leader.node.Query(demoQuery, nil, &serf.QueryParam{FilterTags: demoTags.Filter(), Timeout: demoTimeout})
 	if err != nil {
 		return fmt.Errorf("%s could not ask: %w", leader.name, err)
@@ -141,15 +141,15 @@ func (d *demo) ask() error {
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("the answers are %s, not %s", listing(got), listing(want))
 	}
-	d.tell.say("%s answered in %s: %s", count(len(got), len(want)), human.Duration(last), listing(got))
-	d.tell.note("The loads are invented. %s knows who has the tag, so it waits no longer than for the last answer.", leader.name)
+	d.narrator.say("%s answered in %s: %s", count(len(got), len(want)), human.Duration(last), listing(got))
+	d.narrator.note("The loads are invented. %s knows who has the tag, so it waits no longer than for the last answer.", leader.name)
 	return nil
 }
 
 func (d *demo) leave() error {
 	leaver := d.members[demoLeaver]
 	others := d.others(leaver)
-	d.tell.say("%s leaves gracefully", leaver.name)
+	d.narrator.say("%s leaves gracefully", leaver.name)
 	begin := time.Now()
 	if err := leaver.node.LeaveContext(context.Background()); err != nil {
 		return fmt.Errorf("%s could not leave: %w", leaver.name, err)
@@ -158,7 +158,7 @@ func (d *demo) leave() error {
 	if err := leaver.node.Shutdown(); err != nil {
 		return fmt.Errorf("%s could not shut down: %w", leaver.name, err)
 	}
-	d.tell.say("%s has told enough others and is shut down", leaver.name)
+	d.narrator.say("%s has told enough others and is shut down", leaver.name)
 	_, last, err := all(others, begin, demoTimeout, "learn that it left", func(m *demoMember) (time.Time, bool) {
 		c := m.latest(leaver.name)
 		return c.at, c.Status == serf.StatusLeft || c.Status == serf.StatusFailed
@@ -171,8 +171,8 @@ func (d *demo) leave() error {
 			return fmt.Errorf("%s was told that %s %s, not that it left", m.name, leaver.name, c.Status)
 		}
 	}
-	d.tell.say("all %d others know that it left, the last of them after %s", len(others), human.Duration(last))
-	d.tell.note("Nobody suspects %s of a crash: a member that leaves is not missed.", leaver.name)
+	d.narrator.say("all %d others know that it left, the last of them after %s", len(others), human.Duration(last))
+	d.narrator.note("Nobody suspects %s of a crash: a member that leaves is not missed.", leaver.name)
 	return nil
 }
 
@@ -190,15 +190,15 @@ func (d *demo) spawn() (err error) {
 	}
 	const wiringIntervals = 3 // a member opens one wire in each interval
 	d.wired = time.Now().Add(wiringIntervals * d.conf.ProbeInterval)
-	d.tell.say("%s, a child process on %s, is known to all", demoVictim, seed.latest(demoVictim).Address())
-	d.tell.note("Like every member, it gets idle connections to four others. When a process dies, its kernel ends them.")
+	d.narrator.say("%s, a child process on %s, is known to all", demoVictim, seed.latest(demoVictim).Address())
+	d.narrator.note("Like every member, it gets idle connections to four others. When a process dies, its kernel ends them.")
 	return nil
 }
 
 func (d *demo) kill() error {
 	time.Sleep(time.Until(d.wired))
 	survivors := d.running()
-	d.tell.say("%s is killed with SIGKILL", demoVictim)
+	d.narrator.say("%s is killed with SIGKILL", demoVictim)
 	begin := time.Now()
 	d.killChild()
 	// A busy machine may take the time of an ordinary suspicion.
@@ -209,26 +209,26 @@ func (d *demo) kill() error {
 	if err != nil {
 		return err
 	}
-	d.tell.say("all %d survivors know, after %s", len(survivors), human.Duration(last))
+	d.narrator.say("all %d survivors know, after %s", len(survivors), human.Duration(last))
 	for _, m := range survivors {
 		why, _ := m.list.Explain(demoVictim)
 		if slices.ContainsFunc(why.Evidence, func(e memberlist.Evidence) bool { return e.Kind == memberlist.EvidenceWireBroken }) {
-			d.tell.note("hashicorp/memberlist v0.7.0 takes 5s or more. To measure both: make~-C~test~crash")
+			d.narrator.note("hashicorp/memberlist v0.7.0 takes 5s or more. To measure both: make~-C~test~crash")
 			d.explain(m.name, why, begin)
 			return nil
 		}
 	}
-	d.tell.note("That took the suspicion timeout, because no member saw a connection of %s close normally. Windows resets the "+
+	d.narrator.note("That took the suspicion timeout, because no member saw a connection of %s close normally. Windows resets the "+
 		"connections of a killed process, and a reset does not count as a crash, because firewalls send resets too.", demoVictim)
 	return nil
 }
 
 // explain prints the evidence of a witness.
 func (d *demo) explain(witness string, why memberlist.Explanation, begin time.Time) {
-	d.tell.note("")
-	d.tell.note("What Explain(%q) says on %s, with the time since the kill:", why.Node, witness)
+	d.narrator.note("")
+	d.narrator.note("What Explain(%q) says on %s, with the time since the kill:", why.Node, witness)
 	for _, e := range why.Evidence {
-		d.tell.item(fmt.Sprintf("%6s", human.Duration(e.At.Sub(begin))), e.String())
+		d.narrator.item(fmt.Sprintf("%6s", human.Duration(e.At.Sub(begin))), e.String())
 	}
 }
 
@@ -242,15 +242,15 @@ func (d *demo) agree() error {
 		}
 	}
 	seed := d.members[demoSeed]
-	d.tell.say("yes. This is how %s sees the cluster:", seed.name)
-	d.tell.line("")
+	d.narrator.say("yes. This is how %s sees the cluster:", seed.name)
+	d.narrator.line("")
 	rows := [][]string{{"MEMBER", "ADDRESS", "STATE", "TAGS", "LISTED ALIVE BY"}}
 	members := seed.node.Members()
 	slices.SortFunc(members, func(a, b serf.Member) int { return strings.Compare(a.Name, b.Name) })
 	for _, m := range members {
 		rows = append(rows, []string{m.Name, m.Address(), m.Status.String(), agent.Tags(m.Tags).String(), count(d.listedBy(m.Name), len(running))})
 	}
-	d.tell.table(rows)
+	d.narrator.table(rows)
 	return nil
 }
 

@@ -46,7 +46,7 @@ func runDemoOn(t *testing.T, title string, meddle func(*memberlisttest.Network),
 		d := &demo{
 			demoOptions: demoOptions{stepDelay: time.Second, config: config, startChild: startChild},
 			logs:        io.Discard,
-			tell:        narrator{w: &meddler{&out, title, func() { meddle(network) }}, start: time.Now()},
+			narrator:    narrator{w: &meddler{&out, title, func() { meddle(network) }}, start: time.Now()},
 		}
 		err = d.run()
 		story = out.String()

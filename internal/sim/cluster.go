@@ -244,7 +244,7 @@ func (c *Cluster) step() bool {
 	n.resume()
 	switch ev.Kind {
 	case simnet.Wake:
-		c.tellZones(n)
+		c.setZones(n)
 		n.Core.Expire(c.now(n))
 	case simnet.Packet:
 		c.receive(n, c.Nodes[ev.From], ev.Payload)

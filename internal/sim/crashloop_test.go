@@ -90,7 +90,7 @@ func TestOldWiresBuryNoSuccessor(t *testing.T) {
 		c.restart(member, false)
 		c.Run(300 * time.Millisecond)
 		for _, w := range old {
-			c.tellEnd(w.other, swim.WireClosed)
+			c.notifyEnd(w.other, swim.WireClosed)
 		}
 		c.Net.Pause(member.i, true)
 		for _, n := range frozen {

@@ -128,14 +128,14 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	}
 	first := wire.Type(msgs[0][0])
 	inAck := first == wire.TypeAck
-	toldDirectly := len(msgs) == 1 && !d.Gossip
+	sentDirectly := len(msgs) == 1 && !d.Gossip
 	for i, msg := range msgs {
 		msg = longForm(msg)
 		about, err := subject(msg)
 		if err != nil {
 			c.broken(n, "sends an unreadable message: %v", err)
 		}
-		if about == "" || about == d.To.Name || toldDirectly {
+		if about == "" || about == d.To.Name || sentDirectly {
 			continue
 		}
 		isLeave := about == n.Name && n.leaving && first == wire.TypePing

@@ -69,7 +69,7 @@ func (c *Cluster) closeWires(n *Node, broken bool, matches func(*wireEnd) bool) 
 	}
 	for _, w := range n.wires {
 		if matches(w) && w.other != nil {
-			c.tellEnd(w.other, how)
+			c.notifyEnd(w.other, how)
 		}
 	}
 	n.wires = slices.DeleteFunc(n.wires, matches)
@@ -80,8 +80,8 @@ func (c *Cluster) closeWires(n *Node, broken bool, matches func(*wireEnd) bool) 
 func (c *Cluster) resetWires(n *Node, share float64) {
 	for _, w := range n.wires {
 		if w.other != nil && c.rng.Float64() < share {
-			c.tellEnd(w, swim.WireClosed)
-			c.tellEnd(w.other, swim.WireClosed)
+			c.notifyEnd(w, swim.WireClosed)
+			c.notifyEnd(w.other, swim.WireClosed)
 		}
 	}
 }
@@ -92,11 +92,11 @@ func (c *Cluster) firewallResets(n *Node, share float64, unseen bool) {
 		if w.other == nil || c.rng.Float64() >= share {
 			continue
 		}
-		c.tellEnd(w.other, swim.WireReset)
+		c.notifyEnd(w.other, swim.WireReset)
 		if unseen {
 			c.keepAliveFails(w)
 		} else {
-			c.tellEnd(w, swim.WireReset)
+			c.notifyEnd(w, swim.WireReset)
 		}
 	}
 }
@@ -110,15 +110,15 @@ func (c *Cluster) startProxy(n *Node) (die func()) {
 		n.proxied = false
 		for _, w := range n.wires {
 			if w.proxy {
-				c.tellEnd(w, swim.WireClosed)
-				c.tellEnd(w.other, swim.WireClosed)
+				c.notifyEnd(w, swim.WireClosed)
+				c.notifyEnd(w.other, swim.WireClosed)
 			}
 		}
 	}
 }
 
-// tellEnd tells the node of w that its wire has ended.
-func (c *Cluster) tellEnd(w *wireEnd, how swim.WireEnding) {
+// notifyEnd tells the node of w that its wire has ended.
+func (c *Cluster) notifyEnd(w *wireEnd, how swim.WireEnding) {
 	w.ending = how
 	if !c.Net.Close(w.other.node.i, w.node.i, w.key) {
 		c.keepAliveFails(w)

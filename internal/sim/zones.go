@@ -7,8 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// tellZones tells the core of n the zones of its members, as the shell does before each step of the timer.
-func (c *Cluster) tellZones(n *Node) {
+// setZones tells the core of n the zones of its members, as the shell does before each step of the timer.
+func (c *Cluster) setZones(n *Node) {
 	if c.options.Zone == nil {
 		return
 	}

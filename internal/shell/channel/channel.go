@@ -53,7 +53,7 @@ type Channel struct {
 	ctx        context.Context // ends with ErrChannelClosed or ErrShutdown
 	cancel     context.CancelCauseFunc
 	goroutines wait.Gate
-	told       introductions // guarded by the driver's lock
+	introduced introductions // guarded by the driver's lock
 
 	mu        sync.Mutex // leaf; guards all that follows
 	received  queue

@@ -62,7 +62,7 @@ func (c *Channel) Send(name string, msg []byte) error {
 		return nil
 	}
 	var record []byte
-	s.Driver.ReadAt(func(protocol *core.Core, now time.Time) { record = c.told.take(protocol, now, name) })
+	s.Driver.ReadAt(func(protocol *core.Core, now time.Time) { record = c.introduced.take(protocol, now, name) })
 	parts := [][]byte{record, msg}
 	if record == nil {
 		parts = parts[1:]

@@ -28,8 +28,8 @@ func (d *Driver) FollowRecords(ctx context.Context) *wait.Latest[*swim.Node] {
 	return f
 }
 
-// tellRecords needs d.mu.
-func (d *Driver) tellRecords(records []*swim.Record) {
+// notifyRecordFollowers needs d.mu.
+func (d *Driver) notifyRecordFollowers(records []*swim.Record) {
 	for _, f := range d.recordFollowers {
 		for _, r := range records {
 			f.Put(r.Name, &r.Node)

@@ -59,7 +59,7 @@ func (d *Driver) applyEffectsLocked(o *outcome) (start bool) {
 	for _, id := range o.fx.WiresToClose {
 		d.out.CloseWire(id)
 	}
-	d.tellRecords(o.fx.Records)
+	d.notifyRecordFollowers(o.fx.Records)
 	start = len(o.fx.Notices) > 0 && d.out.Notices(o.fx.Notices)
 	// After the notices, because a watch's Notify may run at once and read the list of members.
 	for _, c := range o.fx.Watches {

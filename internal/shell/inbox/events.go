@@ -103,7 +103,7 @@ func (b *Inbox) publish(n *swim.Notice) bool {
 	if !b.view.publish(n, b.settings.HideSuspicions()) {
 		return false
 	}
-	b.tellSubscriptions(n)
+	b.notifySubscriptions(n)
 	return true
 }
 

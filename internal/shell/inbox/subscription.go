@@ -128,9 +128,9 @@ func (s *subscription) signal() {
 	}
 }
 
-// tellSubscriptions gives each subscription the event for a notice that has changed the list. The
+// notifySubscriptions gives each subscription the event for a notice that has changed the list. The
 // caller must hold events.mu.
-func (b *Inbox) tellSubscriptions(n *swim.Notice) {
+func (b *Inbox) notifySubscriptions(n *swim.Notice) {
 	if len(b.events.subscriptions) == 0 || n.Kind == swim.NoticeChanged {
 		return
 	}

@@ -32,7 +32,7 @@ type userData struct{ waiting atomic.Int64 }
 
 // keepForUser returns a function that calls tell. Until that function has returned, size
 // bytes count towards userDataMax. If too much waits already, the result is nil.
-func (b *Inbox) keepForUser(size int, tell func()) (notifyUser func()) {
+func (b *Inbox) keepForUser(size int, notify func()) (notifyUser func()) {
 	cost := int64(size + userDataCost)
 	if waiting := b.userData.waiting.Add(cost); waiting > userDataMax && waiting > cost {
 		b.userData.waiting.Add(-cost)
@@ -42,7 +42,7 @@ func (b *Inbox) keepForUser(size int, tell func()) (notifyUser func()) {
 	}
 	return func() {
 		defer b.userData.waiting.Add(-cost)
-		tell()
+		notify()
 	}
 }
 
@@ -112,10 +112,10 @@ func (b *Inbox) HoldUserData() (release func()) {
 	})
 }
 
-// TellJoined waits until the program knows the members that Join has found, and has their
-// user state. If AwaitEvents does not wait that long, the state follows later. TellJoined
+// NotifyJoined waits until the program knows the members that Join has found, and has their
+// user state. If AwaitEvents does not wait that long, the state follows later. NotifyJoined
 // returns the callback for which the next call need not wait: see AwaitEvents.
-func (b *Inbox) TellJoined(ctx context.Context, within stacktrace.Goroutine, state []byte) stacktrace.Goroutine {
+func (b *Inbox) NotifyJoined(ctx context.Context, within stacktrace.Goroutine, state []byte) stacktrace.Goroutine {
 	if b.AwaitEvents(ctx, within, CallbackTimeout) {
 		b.program.MergeRemoteState(state, true)
 		return within

@@ -73,7 +73,7 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 			seedNode := result.remote.SeedNodeAt(result.task.to)
 			err = j.pushPull.ValidateAndMerge(result.remote)
 			if err == nil {
-				within = j.inbox.TellJoined(ctx, within, result.remote.UserState())
+				within = j.inbox.NotifyJoined(ctx, within, result.remote.UserState())
 				joined++
 				j.report.Seeds.Tried(result.task.to.Addr, nil)
 				outcome.seedNodes = append(outcome.seedNodes, seedNode)
@@ -130,7 +130,7 @@ func (j *Joiner) JoinIf(ctx context.Context, to swim.Endpoint, ours func(members
 	if err := j.pushPull.ValidateAndMerge(remote); err != nil {
 		return err
 	}
-	j.inbox.TellJoined(ctx, within, remote.UserState())
+	j.inbox.NotifyJoined(ctx, within, remote.UserState())
 	return nil
 }
 

@@ -51,7 +51,7 @@ func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 			seedNode := remote.SeedNodeAt(to)
 			err = j.pushPull.ValidateAndMerge(remote)
 			if err == nil {
-				j.driver.Step(func(s *core.Core, _ time.Time) { seedNode.Tell(s, d.To.Host) })
+				j.driver.Step(func(s *core.Core, _ time.Time) { seedNode.Record(s, d.To.Host) })
 				j.RecordJoin(nil)
 				return j.inbox.UserState(remote.UserState(), true), true
 			}
@@ -171,7 +171,7 @@ func (j *Joiner) rememberSeeds(args []string, outcomes []seedOutcome) {
 		s.RememberSeeds(now, seeds)
 		for i, o := range outcomes {
 			for _, r := range o.seedNodes {
-				r.Tell(s, args[i])
+				r.Record(s, args[i])
 			}
 			if o.refused && !o.answered && !o.failed {
 				s.Search().SeedRefused(args[i])

@@ -45,7 +45,7 @@ const (
 //	inbox's deliverNext                     workers: for each event or burst of events
 //	inbox's messageLoop                     workers: while there is something to deliver
 //	inbox.Watch.Notify                      workers: for each Watch with a Notify
-//	inbox.TellJoined                        workers: until the program has the user data
+//	inbox.NotifyJoined                        workers: until the program has the user data
 //	packet's writeLoop                      workers: while packets wait for a custom transport
 //	channel's receiveLoop and streamLoop    workers: while messages of the channel wait
 //	seal.Source.Load                        workers: while the KeySource runs

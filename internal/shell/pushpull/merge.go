@@ -145,7 +145,7 @@ func (e *Exchanger) Merge(remote *Remote) {
 	remote.nodes = nil
 	e.recordMerge()
 	if len(ownPart) > 0 {
-		e.driver.Step(func(s *core.Core, now time.Time) { s.TellOfMerger(now, ownPart) })
+		e.driver.Step(func(s *core.Core, now time.Time) { s.SyncAfterMerger(now, ownPart) })
 	}
 }
 

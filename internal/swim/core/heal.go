@@ -125,7 +125,7 @@ func (c *Core) lostMemberReached(now time.Time, to swim.Endpoint) {
 	if c.heal.Reached(now, to.Name) {
 		c.setHealTimer(now)
 	}
-	if !c.tellLater(to) {
+	if !c.sendWhenSigned(to) {
 		c.fx.Send(to, c.appendSelf(c.fx.Buf))
 	}
 }

@@ -51,7 +51,7 @@ func (c *Core) refutePreemptively(now time.Time) {
 	c.announce(now)
 	if c.health.IsolationTimedOut(now) { // so it no longer gossips
 		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !detailsOf(m).unheard }) {
-			c.tellSelf(m)
+			c.sendOwnAlive(m)
 		}
 	}
 }

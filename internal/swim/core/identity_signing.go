@@ -144,8 +144,8 @@ func (s *signing) afterSignature(fx *swim.Effects, ticket swim.Ticket) {
 	s.ticket = ticket
 }
 
-// tellLater reports whether this node's record waits for its signature. If so, Signed sends it to that node.
-func (c *Core) tellLater(to swim.Endpoint) bool {
+// sendWhenSigned reports whether this node's record waits for its signature. If so, Signed sends it to that node.
+func (c *Core) sendWhenSigned(to swim.Endpoint) bool {
 	s := &c.signing
 	if !c.awaitsSignature() {
 		return false
@@ -156,9 +156,9 @@ func (c *Core) tellLater(to swim.Endpoint) bool {
 	return true
 }
 
-// tellSelf sends this node's record to m.
-func (c *Core) tellSelf(m *member) {
-	if !c.tellLater(m.Endpoint()) {
+// sendOwnAlive sends this node's record to m.
+func (c *Core) sendOwnAlive(m *member) {
+	if !c.sendWhenSigned(m.Endpoint()) {
 		c.sendTo(m, c.appendSelf(c.fx.Buf))
 	}
 }

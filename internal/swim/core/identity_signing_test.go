@@ -130,8 +130,8 @@ func TestBoundedNumberOfMembersGetTheNextSignedRecordOnce(t *testing.T) {
 	for i := range 2 * maxWaiting {
 		a := memberNumber(2+i, 1, "")
 		v.hear(a)
-		v.tellSelf(v.table.Find(a.Node))
-		v.tellSelf(v.table.Find(a.Node))
+		v.sendOwnAlive(v.table.Find(a.Node))
+		v.sendOwnAlive(v.table.Find(a.Node))
 	}
 	v.effects()
 	v.signedRecord()

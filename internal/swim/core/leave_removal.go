@@ -25,9 +25,9 @@ import (
 const leaveDirect = 128
 
 // RepeatLeave tells the members that have not asked yet once more, because a packet may have been lost.
-func (c *Core) RepeatLeave(time.Time) { c.ownLeave.tellListers(c, nil) }
+func (c *Core) RepeatLeave(time.Time) { c.ownLeave.sendToListers(c, nil) }
 
-func (c *Core) tellLister(m *member) {
+func (c *Core) sendLeaveTo(m *member) {
 	if c.selection.Allows(m.Name()) && (!c.p.Identity.On || c.keyed(m)) {
 		c.sendTo(m, c.appendLeave(c.fx.Buf))
 	}

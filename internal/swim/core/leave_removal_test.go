@@ -104,7 +104,7 @@ func TestLeaveMessageIsRepeatedUntilAPingIsAnswered(t *testing.T) {
 }
 
 func TestLeaverTellsEachMemberOnlyInASmallCluster(t *testing.T) {
-	for others, want := range map[int]int{leaveDirect: leaveDirect, leaveDirect + 1: leaveTold} {
+	for others, want := range map[int]int{leaveDirect: leaveDirect, leaveDirect + 1: leavePings} {
 		v := gossipingViewer(1 + others)
 		v.Leave(v.now)
 		v.ownLeave.sendToNewMember(v.Core, v.table.Named("m1"))

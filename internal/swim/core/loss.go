@@ -74,7 +74,7 @@ func (c *Core) lossRound(now time.Time) {
 			c.sendTo(c.table.Named(a.Via), c.appendIndirectPing(c.fx.Buf, a.Seq, &m.Record().Node, true))
 		case loss.PingOverStream:
 			c.dial(now, swim.Dial{Kind: swim.DialPing, To: m.Endpoint(), Seq: a.Seq, Deadline: a.Deadline}, lossPing(a.Seq))
-		case loss.Tell:
+		case loss.SendReport:
 			other := func(o *member) bool { return o != m && c.isVisiblePeer(now, o) }
 			for _, to := range c.table.Pick(c.pacer.TransmitLimit(), c.rng, other) {
 				c.sendTo(to, c.appendReport(wire.Ping{Bare: true}, to, a.Report))

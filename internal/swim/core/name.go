@@ -48,10 +48,10 @@ const (
 // claim is the newest claim to the name of a member that is alive or suspect, or dead while
 // its name is reserved.
 type claim struct {
-	member *member
-	alive  wire.Alive                  // its bytes are a copy; Port is set
-	told   bool                        // the claimant was told that the member is dead
-	timer  deadline.Item[timerHandler] // when the name is free or, while the member lives, the end of claimTTL
+	member   *member
+	alive    wire.Alive                  // its bytes are a copy; Port is set
+	notified bool                        // the claimant was told that the member is dead
+	timer    deadline.Item[timerHandler] // when the name is free or, while the member lives, the end of claimTTL
 }
 
 // claimedElsewhere handles an alive message for m from another address than the known one.
@@ -187,9 +187,9 @@ func (cl *claim) reserve(c *Core, now time.Time, dead time.Duration) {
 func (cl *claim) onTimer(c *Core, now time.Time) {
 	m := cl.member
 	recentlyDead := m.State() == swim.Dead && c.table.StateAge(now, m) < c.p.GossipToDead
-	if recentlyDead && c.p.Reclaim <= 0 && !cl.told {
-		cl.told = true
-		c.tellClaimant(m, swim.AddrPort(cl.alive.Addr, cl.alive.Port))
+	if recentlyDead && c.p.Reclaim <= 0 && !cl.notified {
+		cl.notified = true
+		c.sendDeadToClaimant(m, swim.AddrPort(cl.alive.Addr, cl.alive.Port))
 		cl.reserve(c, now, 2*c.p.GossipInterval)
 		return
 	}
@@ -199,9 +199,9 @@ func (cl *claim) onTimer(c *Core, now time.Time) {
 	}
 }
 
-// tellClaimant tells the node at that address that m is dead. If it lives, it announces itself in the ack
+// sendDeadToClaimant tells the node at that address that m is dead. If it lives, it announces itself in the ack
 // of the ping behind that. Its gossip may reach nobody, because its table may be full of old addresses.
-func (c *Core) tellClaimant(m *member, at netip.AddrPort) {
+func (c *Core) sendDeadToClaimant(m *member, at netip.AddrPort) {
 	c.fx.Send(swim.Endpoint{Addr: at, Name: m.Name()}, appendDead(c.fx.Buf, m, c.p.Name))
 	c.fx.Attach(c.appendPing(c.fx.Buf, c.pings.newSeq(), m.Name()))
 }
@@ -229,7 +229,7 @@ func (c *Core) nameIsFree(now time.Time, m *member) {
 	if cl == nil {
 		if at := historyOf(m).claimant; at.IsValid() {
 			editHistory(m).claimant = netip.AddrPort{}
-			c.tellClaimant(m, at)
+			c.sendDeadToClaimant(m, at)
 		}
 		return
 	}

@@ -25,9 +25,9 @@ type ownLeave struct {
 	listers    []*member // the members that may still list this node; nil if they are too many to track
 }
 
-// leaveTold is how many members are told directly that this node leaves. If all of them
+// leavePings is how many members are told directly that this node leaves. If all of them
 // confirm it, the update reaches every member without further help from this node.
-const leaveTold = 3
+const leavePings = 3
 
 // sendLeave pings a few members with the message that this node leaves, because their acks
 // show that it has arrived. A program often ends as soon as Leave returns, and then no member would repeat
@@ -36,26 +36,26 @@ const leaveTold = 3
 // If this node has only just joined, these members may not know it yet, and would ignore
 // its leave message. So the packet first says that this node is alive, if there is room.
 func (c *Core) sendLeave(now time.Time, wait swim.Ticket) {
-	var told []*member
+	var pinged []*member
 	isAlive := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
 	if c.p.Identity.On {
 		// Members with a key come first, because v0.7.0 would pass the leave message on without its signature.
-		told = slices.Clone(c.choose(leaveTold, func(m *member) bool { return isAlive(m) && c.keyed(m) }))
+		pinged = slices.Clone(c.choose(leavePings, func(m *member) bool { return isAlive(m) && c.keyed(m) }))
 	}
-	told = append(told, c.choose(leaveTold-len(told), func(m *member) bool { return isAlive(m) && !c.keyed(m) })...)
-	if len(told) == 0 {
+	pinged = append(pinged, c.choose(leavePings-len(pinged), func(m *member) bool { return isAlive(m) && !c.keyed(m) })...)
+	if len(pinged) == 0 {
 		return
 	}
-	c.ownLeave = &ownLeave{wait: wait, sent: now, unanswered: len(told)}
-	for _, m := range told {
-		c.ownLeave.tellLeave(c, m)
+	c.ownLeave = &ownLeave{wait: wait, sent: now, unanswered: len(pinged)}
+	for _, m := range pinged {
+		c.ownLeave.pingWithLeave(c, m)
 	}
-	c.ownLeave.tellRest(c, told)
+	c.ownLeave.sendToRest(c, pinged)
 	c.own.announced = now
 	c.planRepeat(now)
 }
 
-func (f *ownLeave) tellLeave(c *Core, m *member) {
+func (f *ownLeave) pingWithLeave(c *Core, m *member) {
 	alive := c.appendSelf(nil)
 	dead := c.appendLeave(nil)
 	c.sendPing(&m.Record().Node, c.awaitAck(f))
@@ -78,27 +78,27 @@ func (f *ownLeave) onAck(c *Core, _ time.Time, in *swim.Message) {
 
 func (f *ownLeave) count(*waits, uint32) {}
 
-// tellRest sends the leave message to the members that sendLeave has not told.
-func (f *ownLeave) tellRest(c *Core, told []*member) {
+// sendToRest sends the leave message to the members that sendLeave has not told.
+func (f *ownLeave) sendToRest(c *Core, pinged []*member) {
 	if c.table.Live() <= leaveDirect {
 		f.listers = slices.DeleteFunc(slices.Clone(c.table.All()), (*member).Gone)
-		f.tellListers(c, told)
+		f.sendToListers(c, pinged)
 	}
 }
 
-func (f *ownLeave) tellListers(c *Core, except []*member) {
+func (f *ownLeave) sendToListers(c *Core, except []*member) {
 	for _, m := range f.listers {
 		if !slices.Contains(except, m) {
-			c.tellLister(m)
+			c.sendLeaveTo(m)
 		}
 	}
 }
 
-// sendToNewMember sends the leave message to a member that this node has learned of after tellRest.
+// sendToNewMember sends the leave message to a member that this node has learned of after sendToRest.
 func (f *ownLeave) sendToNewMember(c *Core, m *member) {
 	if f.listers != nil && len(f.listers) < leaveDirect {
 		f.listers = append(f.listers, m)
-		c.tellLister(m)
+		c.sendLeaveTo(m)
 	}
 }
 

@@ -49,7 +49,7 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, ping *wire.Ping, a
 		c.logPing(now, member, ping.SeqNo)
 	}
 	c.signOfLife(now, member)
-	c.tellWithAck(now, member)
+	c.attachToAck(now, member)
 }
 
 // encodeAck appends the ack for a ping to the buffer of the effects. listed is the member that the
@@ -72,18 +72,18 @@ func (c *Core) encodeAck(now time.Time, listed *member, m *wire.Ping, payload []
 	return wire.Ack{SeqNo: m.SeqNo, Payload: payload, Left: c.leaving, Unknown: forgotten, Got: got, Difference: difference}.Append(c.fx.Buf)
 }
 
-// tellWithAck sends what a member should learn together with the ack for its ping: accusations,
+// attachToAck sends what a member should learn together with the ack for its ping: accusations,
 // this node's leave message or refutation, and gossip.
-func (c *Core) tellWithAck(now time.Time, member *member) {
+func (c *Core) attachToAck(now time.Time, member *member) {
 	c.attachStateOf(member)
 	c.tellVerdict(now, member)
 	if c.ownLeave != nil {
 		c.ownLeave.pingedBy(now, member, c.fx)
 	}
 	justSuspected := c.own.suspectedAt.Equal(now) // the same packet brought an accusation
-	if justSuspected && !c.leaving && !c.tellLater(member.Endpoint()) {
+	if justSuspected && !c.leaving && !c.sendWhenSigned(member.Endpoint()) {
 		c.attachOrSend(member, c.appendSelf(c.fx.Buf))
-	} else if (c.gossip.Len() > 0 || c.p.UserGossip) && c.mayTell(now, member) {
+	} else if (c.gossip.Len() > 0 || c.p.UserGossip) && c.mayPiggyback(now, member) {
 		c.fill()
 	}
 }

@@ -95,7 +95,7 @@ func (c *Core) syncAgain(now time.Time) {
 // mergerPeers is how many members get such a push/pull. In a larger part, their gossip reaches the rest.
 const mergerPeers = 4
 
-// OwnPart returns the members for TellOfMerger. It must be called before the other cluster's table is merged.
+// OwnPart returns the members for SyncAfterMerger. It must be called before the other cluster's table is merged.
 func (c *Core) OwnPart(now time.Time) (some []swim.Endpoint) {
 	if c.p.PushPullInterval <= 0 || c.leaving || c.health.Overloaded() {
 		return nil
@@ -106,8 +106,8 @@ func (c *Core) OwnPart(now time.Time) (some []swim.Endpoint) {
 	return some
 }
 
-// TellOfMerger begins a push/pull with each of these members. These belong to no round, and carry no user state.
-func (c *Core) TellOfMerger(now time.Time, members []swim.Endpoint) {
+// SyncAfterMerger begins a push/pull with each of these members. These belong to no round, and carry no user state.
+func (c *Core) SyncAfterMerger(now time.Time, members []swim.Endpoint) {
 	for _, to := range members {
 		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to, Peek: true}, nil)
 	}

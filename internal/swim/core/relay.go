@@ -16,7 +16,7 @@ type relay struct {
 	ping
 	theirSeq uint32        // the requester's sequence number
 	to       swim.Endpoint // the requester
-	gossip   bool          // the answer may carry gossip: see mayTell
+	gossip   bool          // the answer may carry gossip: see mayPiggyback
 	nack     bool          // the requester wants a nack, which has not been sent
 	expiry   time.Time
 }
@@ -42,7 +42,7 @@ func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, req *wire.
 		c.dropped(reason.TooManyRelays)
 		return
 	}
-	r := &relay{theirSeq: req.SeqNo, to: to, gossip: c.mayTell(now, member), nack: req.Nack, expiry: now.Add(c.p.ProbeTimeout)}
+	r := &relay{theirSeq: req.SeqNo, to: to, gossip: c.mayPiggyback(now, member), nack: req.Nack, expiry: now.Add(c.p.ProbeTimeout)}
 	if there {
 		r.expiry = swim.MaxTime(r.expiry, now.Add(c.indirectWait(known)))
 	}
@@ -59,7 +59,7 @@ func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, req *wire.
 	c.timers.Set(now, &r.timer, due)
 	// Only a present member at its known address gets gossip with the ping. A request can
 	// be forged, and must not make this node send more than a ping to any address.
-	c.reply(target, there && c.mayTell(now, known), c.appendPing(c.fx.Buf, r.seq, target.Name))
+	c.reply(target, there && c.mayPiggyback(now, known), c.appendPing(c.fx.Buf, r.seq, target.Name))
 }
 
 // onTimer sends the nack, if the requester wants one. The relay goes on until it

@@ -69,9 +69,9 @@ func (c *Core) HandleUnproven(now time.Time, m *swim.Message) (sender swim.Endpo
 	}
 	c.fx.Send(sender, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.Buf)).Sealing = m.Sealing
 	memberSealsOld := m.Sealing == swim.SealOld && member != nil
-	mayTellSelf := c.self != nil && !c.leaving && now.Sub(c.own.toldSealing) >= sealingHintInterval
-	if memberSealsOld && mayTellSelf {
-		c.own.toldSealing = now
+	maySendRecord := c.self != nil && !c.leaving && now.Sub(c.own.sealingHintAt) >= sealingHintInterval
+	if memberSealsOld && maySendRecord {
+		c.own.sealingHintAt = now
 		c.attachOrSend(member, c.appendSelf(c.fx.Buf)) // the member may have missed FlagSeal2
 	}
 	return sender

@@ -13,7 +13,7 @@ import (
 type ownUpdates struct {
 	announced     time.Time // when this node last gossiped about itself
 	suspectedAt   time.Time // when this node last heard an accusation of itself
-	toldSealing   time.Time // when an ack in version 1 last carried the record of this node
+	sealingHintAt time.Time // when an ack in version 1 last carried the record of this node
 	meta          []byte    // in the last announcement
 	announceAgain bool      // the last announcement reached no member
 }
@@ -44,19 +44,19 @@ func (c *Core) repeatOwnUpdate(now time.Time) {
 	if c.self.Update != nil || atLimit || spreadAlready {
 		return
 	}
-	tell := c.tellSelf
+	send := c.sendOwnAlive
 	if c.leaving {
 		if c.ownLeave != nil && !c.ownLeave.heard {
-			c.ownLeave.tellListers(c, nil) // also after one has asked, because the others may have missed every copy
+			c.ownLeave.sendToListers(c, nil) // also after one has asked, because the others may have missed every copy
 		}
 		if !c.leaveUnheard() {
 			return
 		}
-		tell = func(m *member) { c.ownLeave.tellLeave(c, m) }
+		send = func(m *member) { c.ownLeave.pingWithLeave(c, m) }
 	}
 	eligible := func(m *member) bool { return c.getsGossip(now, m) && !m.Gone() && c.heard(now, m) }
 	for _, m := range c.choose(c.p.GossipNodes, eligible) {
-		tell(m)
+		send(m)
 	}
 }
 
@@ -143,7 +143,7 @@ func (c *Core) handleOutdatedMsg(now time.Time, m *member, accuser []byte) {
 	c.announce(now)
 	c.timers.Remove(&c.rounds[roundRepeat]) // this is a repeat already
 	if a := c.table.Find(accuser); a != nil && a != c.self && !a.Gone() {
-		c.tellSelf(a)
+		c.sendOwnAlive(a)
 	}
 }
 

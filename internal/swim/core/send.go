@@ -112,7 +112,7 @@ func replyToListed(m *member, dst, from *swim.Endpoint, addr []byte, port uint16
 	return nil
 }
 
-// reply sends the answer to a message, with gossip if mayTell allowed it.
+// reply sends the answer to a message, with gossip if mayPiggyback allowed it.
 func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
 	if gossip {
 		c.sendPiggyback(to, buf, 0)
@@ -121,12 +121,12 @@ func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
 	}
 }
 
-// mayTell reports whether an answer to m may carry gossip, and notes that it does. m may be
+// mayPiggyback reports whether an answer to m may carry gossip, and notes that it does. m may be
 // nil. Each update is sent a limited number of times, and a forged ping could waste a
 // transmission on this node itself, on a member that is gone, or on a member that has just
 // got the update. So in half a ProbeInterval a member gets gossip with one answer, unless there
 // is a newer update.
-func (c *Core) mayTell(now time.Time, m *member) bool {
+func (c *Core) mayPiggyback(now time.Time, m *member) bool {
 	isOtherMember := m != nil && m != c.self && !m.Gone()
 	if !isOtherMember || !c.heard(now, m) {
 		return false

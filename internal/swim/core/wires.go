@@ -320,7 +320,7 @@ func (c *Core) refuteToNeighbours(now time.Time) {
 	c.announce(now)
 	near, beyond := c.survivingNeighbours(now)
 	for _, m := range append(near, beyond...) {
-		c.tellSelf(m)
+		c.sendOwnAlive(m)
 	}
 }
 

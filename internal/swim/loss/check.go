@@ -16,7 +16,7 @@ type check struct {
 	acks  int
 
 	slowestAck time.Duration
-	told       bool // this node has passed the report on
+	reportSent bool // this node has passed the report on
 
 	// void says that the member is slow or has no process, which is not loss, or that it cannot be pinged over a stream.
 	void bool

@@ -90,8 +90,8 @@ func TestMeasurementReportsTheLoss(t *testing.T) {
 	if r.Percent < 82 || r.Percent > 85 {
 		t.Errorf("the report has a loss of %d %%, want 82 to 85", r.Percent)
 	}
-	if n.done[Tell] != 1 {
-		t.Errorf("%d Tell actions, want 1", n.done[Tell])
+	if n.done[SendReport] != 1 {
+		t.Errorf("%d Tell actions, want 1", n.done[SendReport])
 	}
 }
 
@@ -199,7 +199,7 @@ func TestOneInFourIsHiddenAndTheFirstNamesWin(t *testing.T) {
 		n.run(3 * time.Second)
 	}
 	n.expectHidden(t, "m03", "m01")
-	if first, second := n.NextReport(), n.NextReport(); n.done[Hide] != 3 || n.done[Tell] != 5 || first == second { // two checks have waited, and tell twice
+	if first, second := n.NextReport(), n.NextReport(); n.done[Hide] != 3 || n.done[SendReport] != 5 || first == second { // two checks have waited, and tell twice
 		t.Errorf("actions %v", n.done)
 	}
 	n.p.KeepLossy = true
@@ -222,7 +222,7 @@ func TestRecovery(t *testing.T) {
 			repair(n)
 			n.run(time.Minute)
 			n.expectHidden(t)
-			if n.done[Tell] != 2 || n.Len() != 0 {
+			if n.done[SendReport] != 2 || n.Len() != 0 {
 				t.Errorf("actions %v, %d subjects", n.done, n.Len())
 			}
 		})

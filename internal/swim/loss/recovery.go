@@ -119,7 +119,7 @@ func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Act
 func (d *Detector) show(now time.Time, s *subject) []Action {
 	well := d.wellReport(s)
 	*s = subject{report: s.report, addr: s.addr, due: now.Add(d.interval()), shownAt: now}
-	return []Action{{Verb: Tell, Report: well}, {Verb: Show, Report: well}}
+	return []Action{{Verb: SendReport, Report: well}, {Verb: Show, Report: well}}
 }
 
 // planAttempt ends the check of a hidden member, and plans the next attempt of a recovery.
@@ -155,7 +155,7 @@ func (d *Detector) wellReport(s *subject) wire.LossReport {
 // sends the old report, which a member with some loss could fail to disprove. So this node repeats the recovery instead.
 func (d *Detector) correctReports(now time.Time, s *subject) (actions []Action) {
 	if s.reportedAgain {
-		actions = append(actions, Action{Verb: Tell, Report: d.wellReport(s)})
+		actions = append(actions, Action{Verb: SendReport, Report: d.wellReport(s)})
 	}
 	s.reportedAgain = false
 	s.due = now.Add(d.interval())

@@ -26,7 +26,7 @@ const (
 	Ping Verb = iota // with the report, if that has a Percent
 	PingIndirectly
 	PingOverStream
-	Tell // the report to several members
+	SendReport // the report to several members
 	Hide
 	Show
 	Release // show a member that was only held for its check
@@ -149,7 +149,7 @@ func (d *Detector) hide(now time.Time, s *subject) (actions []Action) {
 	// into a good moment, so they need the report again.
 	hasWaited := c.turn.After(c.since)
 	if c.kind == measurement || hasWaited {
-		actions = append(actions, Action{Verb: Tell, Report: s.report})
+		actions = append(actions, Action{Verb: SendReport, Report: s.report})
 	}
 	s.hidden, s.present = true, now
 	d.planAttempt(now, s)
@@ -174,9 +174,9 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 	if missed := len(overdue) - countAcks(overdue); missed < firstLosses {
 		return actions
 	}
-	if c.kind == confirmation && !c.told {
-		c.told = true
-		actions = append(actions, Action{Verb: Tell, Report: s.report})
+	if c.kind == confirmation && !c.reportSent {
+		c.reportSent = true
+		actions = append(actions, Action{Verb: SendReport, Report: s.report})
 	}
 
 	if !d.p.PingsOverStream(&m.Record().Node) {

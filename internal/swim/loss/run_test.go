@@ -162,7 +162,7 @@ func TestOldReportAfterARecoveryIsCorrected(t *testing.T) {
 	n.report("m01", 90)
 	n.report("m01", 90)
 	n.run(4 * time.Second)
-	if len(n.done) != 1 || n.done[Tell] != 1 || n.Len() != 0 {
+	if len(n.done) != 1 || n.done[SendReport] != 1 || n.Len() != 0 {
 		t.Errorf("actions %v, %d subjects", n.done, n.Len())
 	}
 }

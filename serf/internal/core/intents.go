@@ -200,9 +200,9 @@ func (c *Core) announce(now time.Time) {
 	c.sendIntent(now, message.Intent{Node: c.p.Name})
 }
 
-// toldOfLeave is how many members get this node's leave directly too, because a member of
+// directLeaveTargets is how many members get this node's leave directly too, because a member of
 // hashicorp/serf that gossip misses reports a failure.
-const toldOfLeave = 64
+const directLeaveTargets = 64
 
 // Leave tells all members that this node leaves.
 func (c *Core) Leave(now time.Time) Ticket {
@@ -211,7 +211,7 @@ func (c *Core) Leave(now time.Time) Ticket {
 	c.timers.Remove(&c.search.rejoin)
 	b := c.sendIntent(now, message.Intent{Leave: true, Node: c.p.Name})
 	others := slices.DeleteFunc(c.Recipients(), func(n *Node) bool { return n.Name == c.p.Name })
-	for _, n := range pick(c.rng, others, toldOfLeave) {
+	for _, n := range pick(c.rng, others, directLeaveTargets) {
 		c.fx.Packets = append(c.fx.Packets, Packet{n, b.Value.msg})
 	}
 	return c.await(now, b)

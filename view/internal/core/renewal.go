@@ -154,6 +154,6 @@ func (c *coordinator) grant(r renewal) {
 	a.Set(wire.Probation, !p.member && c.onProbation(p.name, false))
 	c.answer(p, a)
 	if p.member && c.draining() {
-		c.tellSettled(p) // the last one may have been lost
+		c.sendSettled(p) // the last one may have been lost
 	}
 }

@@ -69,7 +69,7 @@ func (c *coordinator) settle() {
 	if freedKeys || advanced {
 		for _, p := range c.processes {
 			if p.member {
-				c.tellSettled(p)
+				c.sendSettled(p)
 			}
 		}
 	}
@@ -104,8 +104,8 @@ func (c *coordinator) settlePartly() bool {
 
 func (c *coordinator) draining() bool { return c.partial.View > c.settled }
 
-// tellSettled is a message of its own, because it may be too large for a packet, and a lease must not wait for a stream.
-func (c *coordinator) tellSettled(p *process) {
+// sendSettled is a message of its own, because it may be too large for a packet, and a lease must not wait for a stream.
+func (c *coordinator) sendSettled(p *process) {
 	m := new(wire.Message)
 	if c.draining() {
 		m.Partial = c.partial
