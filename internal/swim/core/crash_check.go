@@ -192,7 +192,7 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	}
 	grace := c.health.Grace(now.Sub(a.timer.At())) // if this process runs late, the ack is probably late too
 	if silenceIsEvidence && silent >= a.timeout+grace {
-		a.testify(c, now)
+		a.becomeWitness(c, now)
 	}
 	a.tried = now
 	c.pingSuspect(a.member, a.seq)
@@ -200,9 +200,9 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	a.schedule(c, now)
 }
 
-// testify makes this node a witness, unless it is one. The member's wires have gone with it. So this node also
+// becomeWitness makes this node a witness, unless it is one. The member's wires have gone with it. So this node also
 // checks its new neighbour, because all other neighbours of that member may have crashed together.
-func (a *crashCheck) testify(c *Core, now time.Time) {
+func (a *crashCheck) becomeWitness(c *Core, now time.Time) {
 	if a.witness {
 		return
 	}
@@ -435,7 +435,7 @@ func (a *crashCheck) onDialed(c *Core, now time.Time, result dialResult) {
 			c.countBrokenWire(now, a.member)
 		}
 	case dialRefused:
-		a.testify(c, now)
+		a.becomeWitness(c, now)
 		a.refusals++
 		if a.refusals > 1 {
 			a.declareCrashed(c, now)

@@ -203,7 +203,7 @@ func TestSilenceProvesNoCrashAfterAPause(t *testing.T) {
 	b := newLoadBench(t, 8, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
 	m := b.table.Named("m1")
 	b.startCrashCheck(b.now, m, true)
-	b.crashChecks.about(m).testify(b.Core, b.now)
+	b.crashChecks.about(m).becomeWitness(b.Core, b.now)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
 	b.startCrashCheck(b.now, b.table.Named("m2"), true)
 	for range 2 {
