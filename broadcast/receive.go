@@ -59,7 +59,7 @@ func (d delegate) TakeMessage(msg []byte) (held layer.Held, taken bool) {
 // call. These need further turns, or direct messages would wait for all of them.
 func (d delegate) Release() (more bool) {
 	b := d.bus
-	if !b.makeDue(1) || !b.takeTurn() {
+	if !b.makeDue(1) || !b.tryLockReceive() {
 		return false
 	}
 	b.receiveNext()
@@ -114,7 +114,7 @@ func (b *Bus) enqueue(messages []*record, add func(*backlog, *record) bool) (hel
 
 // release makes so many of the held messages due, and calls Receive for all that are.
 func (b *Bus) release(held layer.Held) {
-	for isDue := b.makeDue(held); isDue && b.takeTurn(); isDue = b.makeDue(0) {
+	for isDue := b.makeDue(held); isDue && b.tryLockReceive(); isDue = b.makeDue(0) {
 		b.receiveNext()
 	}
 }
@@ -126,9 +126,9 @@ func (b *Bus) makeDue(held layer.Held) bool {
 	return b.backlog.release(int(held))
 }
 
-// takeTurn fails if another goroutine is in a call of Receive, which then sees to the due messages.
+// tryLockReceive fails if another goroutine is in a call of Receive, which then sees to the due messages.
 // So there is one call at a time, and no repair over TCP waits on a goroutine of its own.
-func (b *Bus) takeTurn() bool {
+func (b *Bus) tryLockReceive() bool {
 	select {
 	case b.receiving <- struct{}{}:
 		return true
@@ -137,7 +137,7 @@ func (b *Bus) takeTurn() bool {
 	}
 }
 
-// receiveNext must follow takeTurn.
+// receiveNext must follow tryLockReceive.
 func (b *Bus) receiveNext() {
 	defer func() { <-b.receiving }()
 	if r := b.nextMessage(); r != nil {

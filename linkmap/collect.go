@@ -57,8 +57,8 @@ func (m *Map) Requests(now time.Time) (due []Request) {
 		if !m.budget.Allows(now, requestBurst) {
 			break
 		}
-		m.turn = (m.turn + 1) % len(m.sources)
-		s := m.sources[m.turn]
+		m.lastChecked = (m.lastChecked + 1) % len(m.sources)
+		s := m.sources[m.lastChecked]
 		if s.gone() || s.asking || now.Before(s.next) {
 			continue
 		}

@@ -71,9 +71,9 @@ type Map struct {
 	byHash  map[uint32]*source // nil for a hash that two names have
 	depth   int                // the most parts that the path of a group has
 
-	budget rate.Limiter // keeps the requests within Options.Rate
-	turn   int          // index in sources of the next one to ask
-	roster []uint32     // the sorted hashes of the members that are not gone
+	budget      rate.Limiter // keeps the requests within Options.Rate
+	lastChecked int          // index in sources of the next one to ask
+	roster      []uint32     // the sorted hashes of the members that are not gone
 
 	prunedGone time.Time
 

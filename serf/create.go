@@ -89,7 +89,7 @@ func newSerf(original *Config, conf Config) *Serf {
 		conf: conf, callersConf: original,
 		log: logs.New(conf.Slog, conf.Logger, logs.OrFallback(conf.LogOutput, conf.MemberlistConfig.LogOutput)), meter: meter.New(conf.MetricLabels),
 		waits: map[core.Ticket]chan<- bool{}, asked: map[core.QueryID]*QueryResponse{}, dropped: map[string]uint64{},
-		created: make(chan struct{}), closed: make(chan struct{}), joinTurn: make(turn, 1),
+		created: make(chan struct{}), closed: make(chan struct{}), joinLock: make(ctxLock, 1),
 	}
 	s.follow(original)
 	s.log.Layer = "serf"
@@ -97,7 +97,7 @@ func newSerf(original *Config, conf Config) *Serf {
 	s.core = core.New(time.Now(), conf.coreParams(), rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
 	s.meta, _ = encodeTags(conf.Tags, conf.ProtocolVersion) // validate has tried it
 	s.timer = time.AfterFunc(time.Hour, s.expire)
-	s.keys = &KeyManager{s: s, turn: make(turn, 1)}
+	s.keys = &KeyManager{s: s, changeLock: make(ctxLock, 1)}
 	if !conf.DisableCoordinates {
 		s.coordinates = newCoordinates(&conf)
 	}

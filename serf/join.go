@@ -35,10 +35,10 @@ func (s *Serf) JoinContext(ctx context.Context, existing []string, ignoreOld boo
 	case SerfShutdown:
 		return 0, wordedError{refusal, memberlist.ErrShutdown}
 	}
-	if err := s.joinTurn.take(ctx); err != nil {
+	if err := s.joinLock.lock(ctx); err != nil {
 		return 0, err
 	}
-	defer s.joinTurn.release()
+	defer s.joinLock.unlock()
 	began := time.Now()
 	s.step(func(c *core.Core, _ time.Time) {
 		c.BeginJoin(ignoreOld)

@@ -50,7 +50,7 @@ type Serf struct {
 	asked       map[core.QueryID]*QueryResponse
 	dropped     map[string]uint64
 
-	joinTurn turn
+	joinLock ctxLock
 
 	sends     pool.Pool // calls of memberlist, whose transport may block
 	dials     pool.Pool // joins with former members
@@ -238,10 +238,10 @@ func awaitEmpty(g *wait.Gate, longest time.Duration) {
 // see Config.EnableNameConflictResolution.
 func (s *Serf) ShutdownCh() <-chan struct{} { return s.closed }
 
-// turn is a lock that may be held while its holder waits for the network.
-type turn chan struct{}
+// ctxLock is a lock that may be held while its holder waits for the network.
+type ctxLock chan struct{}
 
-func (t turn) take(ctx context.Context) error {
+func (t ctxLock) lock(ctx context.Context) error {
 	select {
 	case t <- struct{}{}:
 		return nil
@@ -250,4 +250,4 @@ func (t turn) take(ctx context.Context) error {
 	}
 }
 
-func (t turn) release() { <-t }
+func (t ctxLock) unlock() { <-t }

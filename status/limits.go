@@ -51,14 +51,14 @@ func (s *Server) stream(f httpapi.Stream) http.Handler {
 
 // throttle is for requests that read the logs of other members: these answer once a second, and the map needs half of that.
 type throttle struct {
-	turn    limit // guards limiter
+	lock    limit // guards limiter
 	limiter rate.Limiter
 }
 
 // orWait lets one request begin every two seconds, after a burst of four.
 func (p *throttle) orWait(f httpapi.Func) httpapi.Func {
 	const interval, burst = 2 * time.Second, 4
-	return p.turn.orWait(func(r *http.Request) (any, error) {
+	return p.lock.orWait(func(r *http.Request) (any, error) {
 		if !wait.Sleep(r.Context(), time.Until(p.limiter.Next())) {
 			return nil, r.Context().Err()
 		}

@@ -21,9 +21,9 @@ type Source struct {
 	ring *Ring
 	log  *logs.Logger
 
-	// turn is full from the start of a call of ask until the call has returned and its answer has been
+	// lock is full from the start of a call of ask until the call has returned and its answer has been
 	// used. So an old answer never replaces a new one, and a source that hangs holds one goroutine.
-	turn   chan struct{}
+	lock   chan struct{}
 	warned atomic.Bool // the log has named a key file that is open to all
 
 	failure atomic.Pointer[string] // the error of the last call of ask, or nil
@@ -34,7 +34,7 @@ type sourceInContext struct{}
 
 // OpenSource gives the first keys to ring. It fails only if ring stays empty.
 func OpenSource(ask func(context.Context) ([][]byte, error), ring *Ring, log *logs.Logger) (*Source, error) {
-	s := &Source{ask: ask, ring: ring, log: log, turn: make(chan struct{}, 1)}
+	s := &Source{ask: ask, ring: ring, log: log, lock: make(chan struct{}, 1)}
 	if err := s.Load(context.Background(), func(f func()) bool { go f(); return true }); err != nil {
 		if !s.ring.Enabled() {
 			return nil, err // or the node would run without encryption
@@ -61,7 +61,7 @@ func (s *Source) Load(ctx context.Context, start func(func()) bool) (err error) 
 	ctx, cancel := context.WithTimeoutCause(context.WithValue(ctx, sourceInContext{}, s), keySourceTimeout, errKeySourceSlow)
 	defer cancel()
 	select {
-	case s.turn <- struct{}{}:
+	case s.lock <- struct{}{}:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -76,10 +76,10 @@ func (s *Source) Load(ctx context.Context, start func(func()) bool) (err error) 
 		}
 		answered <- err
 		<-used
-		<-s.turn
+		<-s.lock
 	})
 	if !started {
-		<-s.turn
+		<-s.lock
 		return reason.ErrShutdown
 	}
 	select {

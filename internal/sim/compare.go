@@ -13,25 +13,25 @@ import (
 type deltaSync struct {
 	dialer, listener   core.DeltaSync
 	listenerGeneration int
-	turn               swim.Turn // the message in flight; its entries are in stream.states
+	step               swim.SyncStep // the message in flight; its entries are in stream.states
 }
 
 const ruleComparison = "comparison"
 
-// say stores a turn as the message in flight, and returns its length in bytes.
-func (s *stream) say(turn swim.Turn) int {
-	s.deltaSync.turn = turn
-	s.states = wireStates(s.states[:0], turn.Entries)
-	size := len(wire.PushPullHeader{Nodes: len(s.states), Cluster: turn.Cluster, Sync: turn.Sync.Append(nil)}.Append(nil))
+// setStep stores a turn as the message in flight, and returns its length in bytes.
+func (s *stream) setStep(step swim.SyncStep) int {
+	s.deltaSync.step = step
+	s.states = wireStates(s.states[:0], step.Entries)
+	size := len(wire.PushPullHeader{Nodes: len(s.states), Cluster: step.Cluster, Sync: step.Sync.Append(nil)}.Append(nil))
 	for i := range s.states {
 		size += s.states[i].Len()
 	}
 	return size
 }
 
-// turnArrived handles a message of a comparison, which has reached n.
-func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
-	delta, in := s.deltaSync, s.deltaSync.turn
+// syncStepArrived handles a message of a comparison, which has reached n.
+func (c *Cluster) syncStepArrived(n *Node, id uint64, s *stream) {
+	delta, in := s.deltaSync, s.deltaSync.step
 	side := &delta.dialer
 	from := s.to.Addr()
 	at := s.to
@@ -61,9 +61,9 @@ func (c *Cluster) turnArrived(n *Node, id uint64, s *stream) {
 	}
 	switch {
 	case s.answered:
-		c.Net.Respond(n.i, id, s.say(out))
+		c.Net.Respond(n.i, id, s.setStep(out))
 	case out.Sync.Kind != 0 && c.at(s.to) != nil:
-		c.Net.Open(n.i, c.at(s.to).i, id, s.say(out), s.deadline)
+		c.Net.Open(n.i, c.at(s.to).i, id, s.setStep(out), s.deadline)
 	case side.Ended == swim.TooDifferent:
 		n.Core.Reconciler().DeltaSyncEnded(side)
 		delete(c.streams, id)

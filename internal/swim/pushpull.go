@@ -24,8 +24,8 @@ func (r Entry) Wire(room *Versions) wire.NodeState {
 	}
 }
 
-// Turn is what one side sends next. If Sync.Kind is zero, it sends nothing.
-type Turn struct {
+// SyncStep is what one side sends next. If Sync.Kind is zero, it sends nothing.
+type SyncStep struct {
 	Sync    wire.Sync
 	Entries []Entry
 	Cluster ClusterIDs

@@ -28,7 +28,7 @@ var errBacklogFull = errors.New("too many messages wait for streams")
 // backlog holds the messages that wait for a stream or are on one. Each name in members is in turns, or is being served.
 type backlog struct {
 	members map[string]*queue
-	turns   wait.Queue[string]
+	ready   wait.Queue[string]
 	bytes   int
 	loops   int
 	last    []byte // the newest message, while loops run
@@ -47,7 +47,7 @@ func (c *Channel) pushStream(name string, body []byte) error {
 	if q == nil {
 		q = new(queue)
 		b.members[name] = q
-		b.turns.Push(name)
+		b.ready.Push(name)
 		if b.loops < maxStreams && c.start(c.streamLoop) {
 			b.loops++
 		}
@@ -65,8 +65,8 @@ func (c *Channel) streamLoop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := &c.backlog
-	for b.turns.Len() > 0 {
-		name := b.turns.Pop()
+	for b.ready.Len() > 0 {
+		name := b.ready.Pop()
 		q := b.members[name]
 		body := *q.First()
 		waiting := q.Len()
@@ -77,7 +77,7 @@ func (c *Channel) streamLoop() {
 			b.bytes -= cost(q.pop())
 		}
 		if q.Len() > 0 {
-			b.turns.Push(name)
+			b.ready.Push(name)
 		} else {
 			delete(b.members, name)
 		}

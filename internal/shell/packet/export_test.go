@@ -18,23 +18,23 @@ const (
 
 // BudgetLeft returns how many bytes packets may decompress to now.
 func (r *Reader) BudgetLeft() int {
-	r.turn.Lock()
-	defer r.turn.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	return r.budget.left(time.Now())
 }
 
 // SenderOf returns whom r takes for the sender of p.
 func (r *Reader) SenderOf(p *Packet) swim.Endpoint {
-	r.turn.Lock()
-	defer r.turn.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.begin(p)
 	return *r.sender()
 }
 
 // Held returns how many packets wait for a proof, and their bytes.
 func (r *Reader) Held() (packets, bytes int) {
-	r.turn.Lock()
-	defer r.turn.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if r.guard == nil {
 		return 0, 0
 	}
@@ -73,7 +73,7 @@ func (s *Sender) Room() int { return s.settings.Room() }
 
 // OldestHeld returns the place of the oldest body that waits for a proof.
 func (r *Reader) OldestHeld() *[]byte {
-	r.turn.Lock()
-	defer r.turn.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	return &r.guard.held[0].body
 }

@@ -21,7 +21,7 @@ import (
 // messages, and adds the user states:
 //
 //	dialer:     DialComparison → askState → converse
-//	listener:   Answer → serveDeltaSync → answerTurn
+//	listener:   Answer → serveDeltaSync → answerStep
 //
 // The user states travel with the hello and its answer. If the hello has only a digest of the dialer's state, they
 // travel with the answer and the give, and only if the digests differ. The Delegate gets a state when the
@@ -39,9 +39,9 @@ func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
 				user = e.program.LocalState(false)
 			}
 		}
-		turn := driver.Get(e.driver, func(s *core.Core) swim.Turn { return s.Reconciler().Hello(&delta) })
-		turn.Sync.User, turn.Sync.Digest = d.User, digest
-		return e.turnMessage(&tableState{cluster: turn.Cluster, user: user}, &turn.Sync)
+		step := driver.Get(e.driver, func(s *core.Core) swim.SyncStep { return s.Reconciler().Hello(&delta) })
+		step.Sync.User, step.Sync.Digest = d.User, digest
+		return e.stepMessage(&tableState{cluster: step.Cluster, user: user}, &step.Sync)
 	}
 	remote, err := e.askState(e.life.Context(), d.To, hello, func(c *stream.Conn, answer *Remote) error { return e.converse(c, &delta, answer) })
 	endedAfterAnswer := remote != nil && errors.Is(err, io.EOF)
@@ -103,11 +103,11 @@ func (e *Exchanger) converse(c *stream.Conn, delta *core.DeltaSync, first *Remot
 		}
 		c.NextFrame()
 		c.Stream().SetDeadline(deadline)
-		kind, err := c.Request(e.life.Context(), e.turnMessage(out, sync), time.Until(deadline))
+		kind, err := c.Request(e.life.Context(), e.stepMessage(out, sync), time.Until(deadline))
 		if err != nil {
 			return err
 		}
-		in, err = e.readTurn(c, kind)
+		in, err = e.readStep(c, kind)
 		if err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser fu
 	user, in := hello.user, hello
 	for {
 		in.host = hello.host
-		goesOn, err := e.answerTurn(c, &delta, in)
+		goesOn, err := e.answerStep(c, &delta, in)
 		if err != nil {
 			return nil, err
 		}
@@ -133,7 +133,7 @@ func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser fu
 			return nil, nil // the dialer could not decode the symbols
 		}
 		if err == nil {
-			in, err = e.readTurn(c, kind)
+			in, err = e.readStep(c, kind)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("failed to compare tables: %w", err)
@@ -148,9 +148,9 @@ func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser fu
 	return e.inbox.UserState(user, false), nil
 }
 
-// answerTurn answers one message of the dialer, and reports whether another one may follow. It holds a place
+// answerStep answers one message of the dialer, and reports whether another one may follow. It holds a place
 // for push/pulls only during this turn, because silent dialers would otherwise use the places up.
-func (e *Exchanger) answerTurn(c *stream.Conn, delta *core.DeltaSync, in *Remote) (goesOn bool, err error) {
+func (e *Exchanger) answerStep(c *stream.Conn, delta *core.DeltaSync, in *Remote) (goesOn bool, err error) {
 	release, err := c.AcquirePushPullSlot()
 	if err != nil {
 		return false, err
@@ -170,7 +170,7 @@ func (e *Exchanger) answerTurn(c *stream.Conn, delta *core.DeltaSync, in *Remote
 		}
 		c.Stream().SetDeadline(time.Now().Add(e.streams.Timeout())) // for all the rest
 	}
-	if err := c.Send(e.turnMessage(out, sync)); err != nil {
+	if err := c.Send(e.stepMessage(out, sync)); err != nil {
 		return false, fmt.Errorf("failed to compare tables: %w", err)
 	}
 	if sync.Kind == wire.SyncLast {
@@ -180,8 +180,8 @@ func (e *Exchanger) answerTurn(c *stream.Conn, delta *core.DeltaSync, in *Remote
 	return delta.Ended == swim.Unfinished || sync.User, nil
 }
 
-// readTurn reads a message after the first two. kind is its type.
-func (e *Exchanger) readTurn(c *stream.Conn, kind wire.Type) (*Remote, error) {
+// readStep reads a message after the first two. kind is its type.
+func (e *Exchanger) readStep(c *stream.Conn, kind wire.Type) (*Remote, error) {
 	if kind != wire.TypePushPull {
 		return nil, wire.ErrSync
 	}
@@ -197,32 +197,32 @@ func (e *Exchanger) respond(delta *core.DeltaSync, in *Remote) (*tableState, *wi
 	if kind := in.sync.Kind; in.count() > 0 && kind != wire.SyncGive && kind != wire.SyncLast {
 		return nil, nil, wire.ErrSync
 	}
-	var turn swim.Turn
+	var step swim.SyncStep
 	var out *tableState
 	var err error
 	e.driver.Step(func(s *core.Core, now time.Time) {
-		turn, err = s.Reconciler().Respond(delta, in.sync, in.cluster)
-		s.MarkStale(now, turn.Entries)
+		step, err = s.Reconciler().Respond(delta, in.sync, in.cluster)
+		s.MarkStale(now, step.Entries)
 		in.partial, in.cluster = true, nil // Respond has decided about the ids
-		out = &tableState{records: turn.Entries, cluster: turn.Cluster}
+		out = &tableState{records: step.Entries, cluster: step.Cluster}
 		if e.identity != nil {
 			out.versions = s.Credentials(out.records)
 		}
 	})
-	return out, &turn.Sync, err
+	return out, &step.Sync, err
 }
 
-// turnMessage returns a message of a comparison, or a referral.
-func (e *Exchanger) turnMessage(s *tableState, sync *wire.Sync) envelope.Message {
+// stepMessage returns a message of a comparison, or a referral.
+func (e *Exchanger) stepMessage(s *tableState, sync *wire.Sync) envelope.Message {
 	s.sync = sync.Append(nil)
 	msg := s.message()
-	msg.Plain = msg.Size-len(s.sync) < compressTurnsFrom
+	msg.Plain = msg.Size-len(s.sync) < compressStepsFrom
 	if sync.Kind == wire.SyncHello && sync.User {
 		e.reportLocalState(msg.Size)
 	}
 	return msg
 }
 
-// compressTurnsFrom is the size from which a message is compressed, not counting its wire.Sync.
+// compressStepsFrom is the size from which a message is compressed, not counting its wire.Sync.
 // Symbols would only get longer.
-const compressTurnsFrom = 1024
+const compressStepsFrom = 1024

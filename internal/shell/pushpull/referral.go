@@ -17,12 +17,12 @@ import (
 
 // referralMessage returns the seed's answer, or false if the newcomer gets the table.
 func (e *Exchanger) referralMessage() (envelope.Message, bool) {
-	var turn swim.Turn
-	e.driver.ReadAt(func(s *core.Core, now time.Time) { turn = s.Refer(now) })
-	if turn.Sync.Kind == 0 {
+	var step swim.SyncStep
+	e.driver.ReadAt(func(s *core.Core, now time.Time) { step = s.Refer(now) })
+	if step.Sync.Kind == 0 {
 		return envelope.Message{}, false
 	}
-	return e.turnMessage(&tableState{join: true, records: turn.Entries, cluster: turn.Cluster, user: e.program.LocalState(true)}, &turn.Sync), true
+	return e.stepMessage(&tableState{join: true, records: step.Entries, cluster: step.Cluster, user: e.program.LocalState(true)}, &step.Sync), true
 }
 
 // followReferral returns what the seed would have answered: the table of the member that the seed names, with the

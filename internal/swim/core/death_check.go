@@ -35,8 +35,8 @@ func (c *Core) deadByMerge(now time.Time, m *member, incarnation uint32) {
 	}
 	d := &deathCheck{livenessCheck: livenessCheck{member: m}}
 	sp.check, d.timer.Value = d, d
-	turn := c.p.ProbeTimeout / checksPerTimeout * time.Duration(c.table.Count(swim.Suspect)-1)
-	c.timers.Set(now, &d.timer, now.Add(c.p.ProbeTimeout+turn))
+	delay := c.p.ProbeTimeout / checksPerTimeout * time.Duration(c.table.Count(swim.Suspect)-1)
+	c.timers.Set(now, &d.timer, now.Add(c.p.ProbeTimeout+delay))
 }
 
 // onTimer sends the pings or, after them, shortens the suspicion.

@@ -118,12 +118,12 @@ func (c *Core) followsPattern() bool {
 	return inCluster && c.p.Has(swim.MechPattern) && !userSelects
 }
 
-// turnTarget returns the member that gets packet i of a shortened round, or nil if a random one gets it.
+// roundRobinTarget returns the member that gets packet i of a shortened round, or nil if a random one gets it.
 //
 // The targets of one round differ, but those of several short rounds would not if they were random. In a small cluster
 // a broadcast would then go to some members twice and to others never. So the members take turns, in the order
 // of ranks.
-func (c *Core) turnTarget(now time.Time, i int) *member {
+func (c *Core) roundRobinTarget(now time.Time, i int) *member {
 	if !c.followsPattern() {
 		return nil
 	}
@@ -131,7 +131,7 @@ func (c *Core) turnTarget(now time.Time, i int) *member {
 	if staysInZone {
 		return nil
 	}
-	m := c.table.PresentAfter(c.self, c.pacer.Turn(c.rng))
+	m := c.table.PresentAfter(c.self, c.pacer.NextDistance(c.rng))
 	if !c.getsGossip(now, m) || !c.heard(now, m) {
 		return nil
 	}

@@ -22,7 +22,7 @@ import (
 type load struct {
 	last             time.Time // when the last round was sent
 	packetsBusyUntil time.Time // moves on by GossipInterval/loadRounds with each round
-	turn             int       // see LoadStep
+	step             int       // see LoadStep
 	fresh            bool      // an update was queued after the last packet
 	full             bool      // the last packet had no room for all updates
 
@@ -141,8 +141,8 @@ func (p *Pacer) LoadStep() (sent int, ok bool) {
 	if l.fresh || l.full {
 		return 0, l.fresh
 	}
-	l.turn = (l.turn + 1) % (CutTransmits - PatternStep)
-	return 1 + l.turn, true
+	l.step = (l.step + 1) % (CutTransmits - PatternStep)
+	return 1 + l.step, true
 }
 
 // SentUnderLoad takes a round with that many bytes from the budget.

@@ -37,12 +37,12 @@ func (p *Pacer) UserStep() int {
 	return p.user.step
 }
 
-// Turn returns the distance of the member whose turn it is in a shortened round. Each node begins at a random
+// NextDistance returns the distance of the member whose turn it is in a shortened round. Each node begins at a random
 // distance, or updates would only creep from neighbour to neighbour.
-func (p *Pacer) Turn(rng *rand.Rand) int {
-	if p.user.turn == 0 {
-		p.user.turn = rng.Int()
+func (p *Pacer) NextDistance(rng *rand.Rand) int {
+	if p.user.distance == 0 {
+		p.user.distance = rng.Int()
 	}
-	p.user.turn = 1 + p.user.turn%(p.table.Live()-1)
-	return p.user.turn
+	p.user.distance = 1 + p.user.distance%(p.table.Live()-1)
+	return p.user.distance
 }

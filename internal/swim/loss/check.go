@@ -7,13 +7,13 @@ import (
 
 // check is a series of pings to one member. Ping i has the sequence number first+i.
 type check struct {
-	kind  kind
-	first uint32
-	since time.Time     // when the member first failed to answer, or the check began
-	wait  time.Duration // for each ack
-	turn  time.Time     // before it, a confirmation pings slowly, and opens no stream
-	pings []ping
-	acks  int
+	kind        kind
+	first       uint32
+	since       time.Time     // when the member first failed to answer, or the check began
+	wait        time.Duration // for each ack
+	scheduledAt time.Time     // before it, a confirmation pings slowly, and opens no stream
+	pings       []ping
+	acks        int
 
 	slowestAck time.Duration
 	reportSent bool // this node has passed the report on

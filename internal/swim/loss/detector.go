@@ -19,11 +19,11 @@ type Detector struct {
 	rng          *rand.Rand
 	isUsablePeer func(time.Time, *table.Member) bool
 
-	subjects  []*subject
-	probes    [recentProbes]lostProbe // the last ones, the oldest first; zero if the first ping was answered
-	restUntil time.Time               // no measurement begins sooner
-	turn      int                     // which report the next probe carries
-	changed   time.Time               // when a subject may have moved or returned; zero after Run
+	subjects    []*subject
+	probes      [recentProbes]lostProbe // the last ones, the oldest first; zero if the first ping was answered
+	restUntil   time.Time               // no measurement begins sooner
+	reportIndex int                     // which report the next probe carries
+	changed     time.Time               // when a subject may have moved or returned; zero after Run
 
 	dead   string // the last member whose suspicion has run out
 	deadAt time.Time
@@ -269,10 +269,10 @@ func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) b
 
 // planConfirmation adds a confirmation of r, which begins shortly before this node's turn.
 func (d *Detector) planConfirmation(now time.Time, m *table.Member, r wire.LossReport) {
-	turn := now.Add(d.confirmationWait())
-	begins := swim.MaxTime(now, turn.Add(-earlyTime*d.interval()))
+	scheduledAt := now.Add(d.confirmationWait())
+	begins := swim.MaxTime(now, scheduledAt.Add(-earlyTime*d.interval()))
 	c := d.newCheck(confirmation, begins, m)
-	c.turn = turn
+	c.scheduledAt = scheduledAt
 	d.subjects = append(d.subjects, &subject{report: r, addr: m.Addr(), due: begins, check: c})
 }
 
@@ -291,8 +291,8 @@ func (d *Detector) NextReport() wire.LossReport {
 	if len(hidden) == 0 {
 		return wire.LossReport{}
 	}
-	d.turn = (d.turn + 1) % len(hidden)
-	return hidden[d.turn].report
+	d.reportIndex = (d.reportIndex + 1) % len(hidden)
+	return hidden[d.reportIndex].report
 }
 
 // TimedOut notes that a member was declared dead without a sign of a crash.

@@ -80,8 +80,8 @@ func (c *check) nextIsIndirect(now time.Time) bool {
 func (d *Detector) pingGap(now time.Time, c *check) time.Duration {
 	shortest := d.interval() / pingsPerInterval
 	switch {
-	case now.Before(c.turn):
-		return max(shortest, c.turn.Sub(c.since)/earlyPings+1)
+	case now.Before(c.scheduledAt):
+		return max(shortest, c.scheduledAt.Sub(c.since)/earlyPings+1)
 	case c.waits(now):
 		return d.interval() / 2
 	case c.kind == confirmation:

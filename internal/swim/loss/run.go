@@ -147,7 +147,7 @@ func (d *Detector) hide(now time.Time, s *subject) (actions []Action) {
 	}
 	// If this node has waited for its turn, other nodes have too. Their turns may have fallen
 	// into a good moment, so they need the report again.
-	hasWaited := c.turn.After(c.since)
+	hasWaited := c.scheduledAt.After(c.since)
 	if c.kind == measurement || hasWaited {
 		actions = append(actions, Action{Verb: SendReport, Report: s.report})
 	}
@@ -192,7 +192,7 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 // wantsStream reports whether a check that has lost pings opens a stream now. A confirmation waits
 // for its turn, and needs only one stream that fails.
 func (c *check) wantsStream(now time.Time) bool {
-	if c.dialing || now.Before(c.turn) {
+	if c.dialing || now.Before(c.scheduledAt) {
 		return false
 	}
 	return c.kind == measurement || c.streamsFailed == 0

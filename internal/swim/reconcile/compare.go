@@ -59,11 +59,11 @@ func symbolShare(members uint32) int { return int(max(fewestSymbols, min(members
 func (r *Reconciler) viewSize() uint32 { return uint32(r.table.Live()) }
 
 // Hello begins the dialer's side.
-func (r *Reconciler) Hello(x *DeltaSync) swim.Turn {
+func (r *Reconciler) Hello(x *DeltaSync) swim.SyncStep {
 	*x = DeltaSync{said: wire.SyncHello}
 	ask := min(max(2*r.rounds.differed, fewestSymbols), maxFirstSymbols)
 	hello := wire.Sync{Kind: wire.SyncHello, Members: r.viewSize(), View: r.table.Fingerprint(), Ask: uint16(ask)}
-	return swim.Turn{Sync: hello, Cluster: r.cluster}
+	return swim.SyncStep{Sync: hello, Cluster: r.cluster}
 }
 
 // AnsweredWithTable ends the dialer's side, because the listener has answered the hello with a table of that many
@@ -78,7 +78,7 @@ func (r *Reconciler) AnsweredWithTable(x *DeltaSync, entries int) {
 // Respond handles a message of the other side, and returns the next turn of this one. cluster is
 // from the header of the message. Respond overwrites in.Symbols. The caller merges the states
 // of a give or a last afterwards, with Origin.Partial. The only error is wire.ErrSync.
-func (r *Reconciler) Respond(exchange *DeltaSync, in *wire.Sync, cluster []byte) (out swim.Turn, err error) {
+func (r *Reconciler) Respond(exchange *DeltaSync, in *wire.Sync, cluster []byte) (out swim.SyncStep, err error) {
 	if !exchange.expects(in) {
 		return out, wire.ErrSync
 	}
@@ -103,11 +103,11 @@ func (r *Reconciler) Respond(exchange *DeltaSync, in *wire.Sync, cluster []byte)
 		if exchange.mores > maxMores || !exchange.maySend(ask) {
 			return out, wire.ErrSync
 		}
-		out = r.symbolsTurn(exchange, ask)
+		out = r.symbolsStep(exchange, ask)
 	case wire.SyncGive:
 		exchange.Ended = swim.Synced
 		exchange.Differences = len(in.Ranks)
-		out = swim.Turn{Sync: wire.Sync{Kind: wire.SyncLast}, Entries: r.entriesAt(in.Ranks)}
+		out = swim.SyncStep{Sync: wire.Sync{Kind: wire.SyncLast}, Entries: r.entriesAt(in.Ranks)}
 	case wire.SyncLast:
 		exchange.Ended = swim.Synced
 	}
@@ -145,7 +145,7 @@ func (x *DeltaSync) maySend(n int) bool {
 
 // answerHello returns equal or symbols. It sends no symbols if the sizes of the views differ too much. Nor does
 // it if the dialer may belong to another cluster, because only whole tables can tell: see Core.MayMerge.
-func (r *Reconciler) answerHello(x *DeltaSync, in *wire.Sync, cluster []byte) (out swim.Turn) {
+func (r *Reconciler) answerHello(x *DeltaSync, in *wire.Sync, cluster []byte) (out swim.SyncStep) {
 	ids := swim.ReceivedIDs(cluster)
 	bothHaveIDs := len(ids) > 0 && len(r.cluster) > 0
 	size := r.viewSize()
@@ -156,9 +156,9 @@ func (r *Reconciler) answerHello(x *DeltaSync, in *wire.Sync, cluster []byte) (o
 		x.Ended, out.Sync.Kind = swim.Synced, wire.SyncEqual
 	case bothHaveIDs && !r.cluster.Intersects(ids), sizeGap > uint32(x.share/2), in.Ask == 0:
 		x.Ended = swim.TooDifferent
-		return swim.Turn{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: size}}
+		return swim.SyncStep{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: size}}
 	default:
-		out = r.symbolsTurn(x, min(int(in.Ask), maxFirstSymbols, x.share))
+		out = r.symbolsStep(x, min(int(in.Ask), maxFirstSymbols, x.share))
 	}
 	if bothHaveIDs && !slices.Equal(ids.Present(), r.cluster.Present()) {
 		out.Cluster = r.cluster
@@ -167,15 +167,15 @@ func (r *Reconciler) answerHello(x *DeltaSync, in *wire.Sync, cluster []byte) (o
 	return out
 }
 
-// symbolsTurn sends the first n symbols. It repeats those of an earlier answer, because the view may have changed since.
-func (r *Reconciler) symbolsTurn(x *DeltaSync, n int) swim.Turn {
+// symbolsStep sends the first n symbols. It repeats those of an earlier answer, because the view may have changed since.
+func (r *Reconciler) symbolsStep(x *DeltaSync, n int) swim.SyncStep {
 	x.symbols += n
 	x.latest = n
-	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: r.viewSize(), Symbols: slices.Clone(r.table.Symbols(n))}}
+	return swim.SyncStep{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: r.viewSize(), Symbols: slices.Clone(r.table.Symbols(n))}}
 }
 
 // findDifference handles the listener's symbols.
-func (r *Reconciler) findDifference(x *DeltaSync, in *wire.Sync) (out swim.Turn) {
+func (r *Reconciler) findDifference(x *DeltaSync, in *wire.Sync) (out swim.SyncStep) {
 	if x.said == wire.SyncHello {
 		x.share = symbolShare(in.Members)
 	}
@@ -190,7 +190,7 @@ func (r *Reconciler) findDifference(x *DeltaSync, in *wire.Sync) (out swim.Turn)
 	ranks := ranksOf(elements)
 	x.Differences = len(ranks)
 	x.elements = len(elements)
-	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncGive, Ranks: ranks}, Entries: r.entriesAt(ranks)}
+	return swim.SyncStep{Sync: wire.Sync{Kind: wire.SyncGive, Ranks: ranks}, Entries: r.entriesAt(ranks)}
 }
 
 // ranksOf returns the ranks of the members in a difference, sorted and each once.
@@ -205,16 +205,16 @@ func ranksOf(elements []uint64) []uint32 {
 
 // askForMore follows received symbols that were too few for a difference of about that many
 // elements. It ends the comparison if the listener may not send enough symbols.
-func (x *DeltaSync) askForMore(received, about int) swim.Turn {
+func (x *DeltaSync) askForMore(received, about int) swim.SyncStep {
 	wanted := max(sketch.Needed(about), 2*received)
 	ask := min(wanted, x.share-x.symbols, wire.MaxSymbols)
 	tooFew := ask <= max(received, about+about/4)
 	x.mores++
 	if x.mores > maxMores || received == 0 || tooFew {
 		x.Ended = swim.TooDifferent
-		return swim.Turn{}
+		return swim.SyncStep{}
 	}
-	return swim.Turn{Sync: wire.Sync{Kind: wire.SyncMore, Ask: uint16(ask)}}
+	return swim.SyncStep{Sync: wire.Sync{Kind: wire.SyncMore, Ask: uint16(ask)}}
 }
 
 // entriesAt returns the members whose rank is in ranks. It returns a tombstone as a dead member.

@@ -204,9 +204,9 @@ func electionTimeout(lease, write time.Duration) time.Duration { return lease/5 
 // firstCampaignDelay is the time from the loss of a leader to the first voter's campaign.
 func firstCampaignDelay(lease time.Duration) time.Duration { return lease / 180 }
 
-// campaignTurn is the time between the campaigns of two voters. It allows for a round trip between
+// campaignGap is the time between the campaigns of two voters. It allows for a round trip between
 // regions.
-func campaignTurn(lease, write time.Duration) time.Duration { return lease/16 + write }
+func campaignGap(lease, write time.Duration) time.Duration { return lease/16 + write }
 
 // The bootstrap.
 

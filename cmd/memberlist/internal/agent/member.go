@@ -67,7 +67,7 @@ func (a *Agent) createMember(in inbox) (err error) {
 		}
 		if err == nil {
 			a.list = a.node.Memberlist()
-			a.tags = tagStore{node: a.node, log: a.log, path: a.o.serf.tagsFile, turn: make(chan struct{}, 1), configured: a.o.tags, saved: a.o.savedTags}
+			a.tags = tagStore{node: a.node, log: a.log, path: a.o.serf.tagsFile, lock: make(chan struct{}, 1), configured: a.o.tags, saved: a.o.savedTags}
 			a.tags.save(c.Tags)
 		}
 	}

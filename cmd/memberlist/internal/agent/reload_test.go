@@ -42,11 +42,11 @@ func TestKeyThatIsRemovedDuringAReloadStaysRemoved(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a, key := open("a", "-key-file keys"), strings.Repeat("0b", 16)
 		a.answers(`POST /v1/agent/keys {"action":"install","key":"`+key+`"}`, 200, "")
-		a.tags.turn <- struct{}{} // the reload waits, as it does while new tags spread
+		a.tags.lock <- struct{}{} // the reload waits, as it does while new tags spread
 		a.hangUp <- syscall.SIGHUP
 		a.shows()
 		a.answers(`POST /v1/agent/keys {"action":"remove","key":"`+key+`"}`, 200, "")
-		<-a.tags.turn
+		<-a.tags.lock
 		a.shows()
 		if len(a.o.Config.Keyring.GetKeys()) != 1 {
 			t.Error("the key is back")

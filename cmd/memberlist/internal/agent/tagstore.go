@@ -104,7 +104,7 @@ type tagStore struct {
 	log  *slog.Logger
 	path string // empty without -tags-file
 
-	turn       chan struct{} // has a value while the fields below are in use
+	lock       chan struct{} // has a value while the fields below are in use
 	configured Tags
 	saved      tagFiles
 }
@@ -141,8 +141,8 @@ func (s *tagStore) reconfigure(ctx context.Context, configured Tags) (tagChange,
 // change sets the tags that edit returns, which may modify its argument. Unless that fails, it calls done, which may be nil.
 func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()) (tagChange, error) {
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.lock <- struct{}{}:
+		defer func() { <-s.lock }()
 	case <-ctx.Done():
 		return tagChange{}, ctx.Err()
 	}
