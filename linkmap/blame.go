@@ -48,7 +48,7 @@ func (m *Map) evidence(now time.Time) (probes []observed) {
 		}
 	}
 	m.each(m.tick(now.Add(-length-m.period())), m.tick(now), func(prober, target *source, p *probe) {
-		if p.at > max(prober.heardUntil-ticks(length), cutoff[prober.index], cutoff[target.index]) {
+		if p.at > max(prober.logUntil-ticks(length), cutoff[prober.index], cutoff[target.index]) {
 			probes = append(probes, observed{*p, prober, target, p.result != probelog.First})
 		}
 	})

@@ -154,32 +154,32 @@ func (m *Map) handleTail(now time.Time, s *source, r Request, a *probelog.Answer
 	if !s.answered() {
 		s.reached = r.oldest
 		s.thinned = m.tick(r.oldest)
-		s.heardFrom = m.tick(r.oldest)
-		s.heardUntil = s.heardFrom
+		s.logFrom = m.tick(r.oldest)
+		s.logUntil = s.logFrom
 	}
 	for _, e := range a.Entries {
-		s.heardUntil = max(s.heardUntil, m.tick(now.Add(-e.Age)))
+		s.logUntil = max(s.logUntil, m.tick(now.Add(-e.Age)))
 		if e.Result() == probelog.Received {
-			s.received = append(s.received, newProbe(s.heardUntil, e))
+			s.received = append(s.received, newProbe(s.logUntil, e))
 		} else if m.plausible(s) {
-			s.sent = append(s.sent, newProbe(s.heardUntil, e))
+			s.sent = append(s.sent, newProbe(s.logUntil, e))
 		}
 	}
 	s.cursor = a.Next
-	s.heardFrom = max(s.heardFrom, m.tick(s.begins))
+	s.logFrom = max(s.logFrom, m.tick(s.begins))
 	if !a.More {
 		// Each member has its own moment in the period, so that the answers do not come together.
 		period := m.period()
 		phase := (now.Sub(m.epoch) + time.Duration(s.hash)*time.Millisecond) % period
-		s.heardUntil = max(s.heardUntil, m.tick(now))
+		s.logUntil = max(s.logUntil, m.tick(now))
 		s.nextTail = now.Add(period - phase)
 	}
 }
 
-// plausible reports whether s may have made one more probe at heardUntil: three in two intervals, after a burst
+// plausible reports whether s may have made one more probe at logUntil: three in two intervals, after a burst
 // of 15. So a false log has little more weight than a true one.
 func (m *Map) plausible(s *source) bool {
-	return s.quota.Take(m.time(s.heardUntil), m.o.Interval*2/3, plausibleBurst*m.o.Interval)
+	return s.quota.Take(m.time(s.logUntil), m.o.Interval*2/3, plausibleBurst*m.o.Interval)
 }
 
 func (m *Map) handleSample(now time.Time, s *source, r Request, a *probelog.Answer) {

@@ -43,7 +43,7 @@ func (m *Map) lostLeg(prober *source, p probe) leg {
 		return 0
 	}
 	began := p.at - ticks(usualProbe*m.o.Interval)
-	if began < target.heardFrom || p.at >= target.heardUntil {
+	if began < target.logFrom || p.at >= target.logUntil {
 		return 0 // the map does not have that part of the log
 	}
 
@@ -87,9 +87,9 @@ func (m *Map) direction(f *Finding, probes []observed) Direction {
 		return Both
 	case f.Symptom == Lossy && (f.Loss < cutLoss || f.letsAcksThrough(probes)):
 		return ""
-	case m.stillHeard(fromInside):
+	case m.stillReceivesPings(fromInside):
 		return Outbound
-	case m.stillHeard(fromOutside):
+	case m.stillReceivesPings(fromOutside):
 		return Inbound
 	}
 	return ""
@@ -105,9 +105,9 @@ func (f *Finding) letsAcksThrough(probes []observed) bool {
 	})
 }
 
-// stillHeard reports whether the probers go on receiving pings from the targets that do not answer them. Then
+// stillReceivesPings reports whether the probers go on receiving pings from the targets that do not answer them. Then
 // the packets to the targets are lost. This needs no log from behind the fault.
-func (m *Map) stillHeard(probes []observed) bool {
+func (m *Map) stillReceivesPings(probes []observed) bool {
 	if len(probes) < fewestLegs {
 		return false
 	}
@@ -118,13 +118,13 @@ func (m *Map) stillHeard(probes []observed) bool {
 	for _, o := range probes {
 		probers[o.prober], targets[o.peer] = true, true
 	}
-	heard := 0
+	received := 0
 	for s := range probers {
 		for _, r := range between(s.received, probes[0].at, probes[len(probes)-1].at) {
 			if targets[r.peer] {
-				heard++
+				received++
 			}
 		}
 	}
-	return heard >= max(fewestBad, len(probes)/heardOdds)
+	return received >= max(fewestBad, len(probes)/receivedOdds)
 }

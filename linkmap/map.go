@@ -92,13 +92,13 @@ type source struct {
 	fetch
 
 	sent     []probe // the oldest first
-	received []probe // the oldest first; complete from heardFrom to heardUntil
+	received []probe // the oldest first; complete from logFrom to logUntil
 	thinned  tick    // the probes in sent before this time have been thinned
 	skipped  int     // how many of them were dropped since one was kept
 
 	largestRoster int // the most members that have run together with it
 
-	heardFrom, heardUntil tick
+	logFrom, logUntil tick
 
 	row       []byte // the last code to each hash in rowRoster, or nil
 	rowRoster []uint32
@@ -279,8 +279,8 @@ func (m *Map) prune(now time.Time, s *source) {
 	// Drop what is too old, and what is too much.
 	most := 4 * int(1+whole/m.o.Interval) // only a false log has more
 	s.sent = s.sent[max(firstAfter(s.sent, m.tick(now.Add(-keptThin))), len(s.sent)-most-2*share):]
-	s.heardFrom = max(s.heardFrom, m.tick(now.Add(-keptWhole)))
-	s.received = s.received[max(firstAfter(s.received, s.heardFrom), len(s.received)-most):]
+	s.logFrom = max(s.logFrom, m.tick(now.Add(-keptWhole)))
+	s.received = s.received[max(firstAfter(s.received, s.logFrom), len(s.received)-most):]
 }
 
 // thinShare returns how many of thinProbes s may keep in a day. They are divided among the members that

@@ -158,8 +158,8 @@ const (
 	oneWayOdds   = 10
 	bothWaysOdds = 5
 
-	// Members that do not answer are still heard if they send a ping for every heardOdds probes.
-	heardOdds = 4
+	// Members that do not answer are still heard if they send a ping for every receivedOdds probes.
+	receivedOdds = 4
 )
 
 // Usual ranges.

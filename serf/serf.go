@@ -118,17 +118,17 @@ func (s *Serf) ValidateNodeNames() error { return s.live().validateName(s.conf.N
 // nil. It fails only during another Leave, and after Shutdown.
 func (s *Serf) Leave() error {
 	err := s.LeaveContext(context.Background())
-	if unheard := (unheardError{}); errors.As(err, &unheard) {
-		s.log.Write(logs.SerfLeaveUnheard, err)
+	if unconfirmed := (unconfirmedLeaveError{}); errors.As(err, &unconfirmed) {
+		s.log.Write(logs.SerfLeaveUnconfirmed, err)
 		return nil
 	}
 	return err
 }
 
-// unheardError means that this node has left, and the members may not have got all its messages.
-type unheardError struct{ error }
+// unconfirmedLeaveError means that this node has left, and the members may not have got all its messages.
+type unconfirmedLeaveError struct{ error }
 
-func (e unheardError) Unwrap() error { return e.error }
+func (e unconfirmedLeaveError) Unwrap() error { return e.error }
 
 // LeaveContext is Leave limited by ctx. It returns an error where Leave logs a warning.
 // This node has left in that case too.
@@ -160,7 +160,7 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 	err = errors.Join(err, s.list.LeaveContext(leaveCtx))
 	s.sleep(ctx, s.live().LeavePropagateDelay)
 	if err != nil {
-		return unheardError{err}
+		return unconfirmedLeaveError{err}
 	}
 	return nil
 }

@@ -87,8 +87,8 @@ func (m *demoMember) handleMemberEvent(e serf.MemberEvent) {
 	}
 }
 
-// heard reports whether and when this member received a user event.
-func (m *demoMember) heard(name, payload string) (time.Time, bool) {
+// received reports whether and when this member received a user event.
+func (m *demoMember) received(name, payload string) (time.Time, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	at, ok := m.events[name+" "+payload]

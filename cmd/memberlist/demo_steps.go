@@ -87,7 +87,7 @@ func (d *demo) talk() error {
 		return err
 	}
 	first, last, err := all(others, begin, demoTimeout, "hear it", func(m *demoMember) (time.Time, bool) {
-		return m.heard(demoEvent, demoPayload)
+		return m.received(demoEvent, demoPayload)
 	})
 	if err != nil {
 		return err

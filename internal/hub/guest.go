@@ -89,7 +89,7 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 	}
 	g.source = netip.AddrPortFrom(AddrPort(g.remote).Addr(), hello.Port)
 	h.inbound.resetLimiter(g.host)
-	h.links.heardFrom(g.source.String(), hello.Process)
+	h.links.retireStale(g.source.String(), hello.Process)
 	valid = min(valid, maxAge-rand.N(maxAge/4)) // so that not all connections end at the same time
 	if hello.Kind == KindPackets {
 		h.inbound.move(g, &h.inbound.admitted)

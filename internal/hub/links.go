@@ -170,9 +170,9 @@ func (all *links) retireAll() (sending []*link) {
 	return sending
 }
 
-// heardFrom retires the links to addr that have failed or lead to an earlier process. Otherwise a
+// retireStale retires the links to addr that have failed or lead to an earlier process. Otherwise a
 // member that has restarted would get no acks at first, and would accuse healthy members.
-func (all *links) heardFrom(addr string, process uint64) {
+func (all *links) retireStale(addr string, process uint64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for to, l := range all.byAddress {

@@ -34,7 +34,7 @@ var (
 		"If that is this cluster, `Join` the address. Otherwise call `ForceLeave`, or run `memberlist forget`.")
 	SerfNotRejoined = event(debug, "former member not joined",
 		"Could not join the former member {member} at {addr}: {err}")
-	SerfLeaveUnheard = event(warn, "leave not confirmed",
+	SerfLeaveUnconfirmed = event(warn, "leave not confirmed",
 		"Other members may not know that this node leaves, or may miss its last events: {err}",
 		"`Leave` of package `serf` could not tell the others in time.",
 		"Check the network, or raise `BroadcastTimeout`. If the others report a failure, `ForceLeave` corrects that.")

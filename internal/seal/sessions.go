@@ -38,10 +38,10 @@ type Sessions struct {
 
 type session struct {
 	window
-	start  int64 // the sender's clock when this node was created
-	floor  int64 // packets with a time up to this may have been used before the session was forgotten
-	heard  int64 // Uptime at the last fresh packet
-	newest int64 // the highest time in a fresh packet or a proof
+	start     int64 // the sender's clock when this node was created
+	floor     int64 // packets with a time up to this may have been used before the session was forgotten
+	lastFresh int64 // Uptime at the last fresh packet
+	newest    int64 // the highest time in a fresh packet or a proof
 }
 
 // Validate returns the verdict on a packet, and remembers a Fresh one.
@@ -68,7 +68,7 @@ func (s *Sessions) Validate(now Time, h *Header) Verdict {
 		return from.refusal(now)
 	}
 	from.start = max(from.start, sent-now.Uptime)
-	from.heard = now.Uptime
+	from.lastFresh = now.Uptime
 	from.newest = max(from.newest, sent)
 	return Fresh
 }
@@ -82,7 +82,7 @@ func (s *session) refusal(now Time) Verdict {
 	return Replay
 }
 
-func (s *session) silent(now Time) bool { return now.Uptime-s.heard > MaxAge }
+func (s *session) silent(now Time) bool { return now.Uptime-s.lastFresh > MaxAge }
 
 // tooOld reports whether a packet was sent more than MaxAge ago, or before this node was created: an
 // earlier process may have used it then. start and sent are readings of the same clock. They are rounded
@@ -114,7 +114,7 @@ func (s *Sessions) Prove(now Time, h, challenge *Header) {
 	}
 	from.admit(h.seq())
 	from.start = start
-	from.heard = now.Uptime
+	from.lastFresh = now.Uptime
 	from.newest = max(from.newest, h.Time())
 	from.floor = min(from.floor, h.Time()+MaxAge) // a higher one was forged
 }
@@ -140,7 +140,7 @@ func (s *Sessions) evict() {
 	var oldest uint64
 	n := 0
 	for id, from := range s.known {
-		if n == 0 || from.heard < s.known[oldest].heard {
+		if n == 0 || from.lastFresh < s.known[oldest].lastFresh {
 			oldest = id
 		}
 		n++
@@ -154,7 +154,7 @@ func (s *Sessions) evict() {
 func (s *Sessions) sweep(now Time) {
 	s.swept = now.Uptime
 	for id, from := range s.known {
-		if now.Uptime-from.heard > keepTime && now.Unix-from.newest > keepTime {
+		if now.Uptime-from.lastFresh > keepTime && now.Unix-from.newest > keepTime {
 			s.forget(id)
 		}
 	}
@@ -162,7 +162,7 @@ func (s *Sessions) sweep(now Time) {
 
 func (s *Sessions) forget(id uint64) {
 	if from := s.known[id]; from != nil {
-		s.forgotten = Time{max(s.forgotten.Unix, from.newest), max(s.forgotten.Uptime, from.heard)}
+		s.forgotten = Time{max(s.forgotten.Unix, from.newest), max(s.forgotten.Uptime, from.lastFresh)}
 		delete(s.known, id)
 	}
 }

@@ -8,11 +8,11 @@ import (
 
 // A leave message, or an accusation in a push/pull, makes this node send the member a packet at once: a
 // question. One compressed message can hold thousands of them. So this node sends MaxQuestions in
-// a second, and only the first MaxUnheardQuestions may go to unheard members. A member that is heard
+// a second, and only the first MaxUnverifiedQuestions may go to unheard members. A member that is heard
 // is asked later in any case.
 const (
-	MaxQuestions        = 1024
-	MaxUnheardQuestions = 4
+	MaxQuestions           = 1024
+	MaxUnverifiedQuestions = 4
 )
 
 // askedHosts holds the hosts that MayAskHost has allowed in this period of NewMemberWindow.
@@ -39,11 +39,11 @@ func (g *Gate) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
 }
 
 // MayAsk reports whether a member may get a question now, and counts it.
-func (g *Gate) MayAsk(now time.Time, heard bool) bool {
+func (g *Gate) MayAsk(now time.Time, verified bool) bool {
 	q := &g.questions
 	q.Renew(now, time.Second)
-	restIsForHeard := q.Count >= MaxUnheardQuestions
-	if q.Count >= MaxQuestions || (restIsForHeard && !heard) {
+	restIsForVerified := q.Count >= MaxUnverifiedQuestions
+	if q.Count >= MaxQuestions || (restIsForVerified && !verified) {
 		return false
 	}
 	q.Count++

@@ -228,12 +228,12 @@ func TestOtherUpdatesDoNotCrowdOutARefutation(t *testing.T) {
 // A compressed packet or push/pull holds very many leave messages or accusations. Each can name a higher
 // incarnation of the same member, which may be invented at a third party's address.
 func TestQuestionsAreBounded(t *testing.T) {
-	for heard, want := range map[bool]int{true: admit.MaxQuestions, false: admit.MaxUnheardQuestions} {
+	for heard, want := range map[bool]int{true: admit.MaxQuestions, false: admit.MaxUnverifiedQuestions} {
 		for state, kind := range map[swim.State]wire.Type{swim.Suspect: wire.TypeSuspect, swim.Left: wire.TypeDead} {
 			s, now := loneCore(func(p *swim.Params) { p.ProbeInterval = 0 })
 			s.handleAlive(now, testkit.Alive("victim", 1, 2))
 			m := s.table.Named("victim")
-			s.setUnheard(m, !heard)
+			s.setUnverified(m, !heard)
 			for range 2 {
 				for range 2 * admit.MaxQuestions {
 					s.Merge(now, Origin{}, []wire.NodeState{{Name: []byte("victim"), Incarnation: m.Incarnation() + 1, State: int(state)}})
@@ -298,9 +298,9 @@ func TestMemberThatHasStayedIsAskedAboutItsLeaveMessage(t *testing.T) {
 		s.handleAlive(now, testkit.Alive(fmt.Sprint("n", i), 1, 2))
 	}
 	m := s.table.Named("n1")
-	s.setUnheard(m, true)
+	s.setUnverified(m, true)
 	now = now.Add(time.Minute)
-	s.hearLeave(now, m, 1, netip.AddrPort{})
+	s.startLeaveCheck(now, m, 1, netip.AddrPort{})
 	detailsOf(m).leaveCheck.onTimer(s, now)
 	if countSent(s, wire.TypeDead, "n1") == 0 {
 		t.Error("the member is not asked")

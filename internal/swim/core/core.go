@@ -104,7 +104,7 @@ type Core struct {
 	// The other members.
 	explained         []*member    // those with evidence, in the order of their first piece
 	unverifiedDetails *table.Local // shared by the unheard members that have no other details
-	unheard           int          // members that have not answered anybody: see heard
+	unverified        int          // members that have not answered anybody: see heard
 	verifiedCount     verifiedCount
 	unknown           swim.Record // the record of a newcomer until alive makes a real one
 	claims            claims
@@ -161,7 +161,7 @@ func New(p swim.Params, rng *rand.Rand) *Core {
 		pings:   pings{newSeq: rng.Uint32},
 		fx:      new(swim.Effects),
 
-		unverifiedDetails: newLocal(details{unheard: true, shared: true}),
+		unverifiedDetails: newLocal(details{unverified: true, shared: true}),
 	}
 	c.health = health.New(&c.p, &c.table.Summary)
 	c.damping = damping.New[timerHandler](&c.p, &c.table)

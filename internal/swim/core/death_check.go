@@ -60,8 +60,8 @@ func (d *deathCheck) onTimer(c *Core, now time.Time) {
 
 func (d *deathCheck) send(c *Core, now time.Time) {
 	m := d.member
-	heard := c.heard(now, m)
-	if !heard && !c.mayAsk(now, m) { // an invented member may have the address of a third party
+	verified := c.isVerified(now, m)
+	if !verified && !c.mayAsk(now, m) { // an invented member may have the address of a third party
 		d.end(c)
 		return
 	}
@@ -69,7 +69,7 @@ func (d *deathCheck) send(c *Core, now time.Time) {
 	end := now.Add(max(c.p.ProbeTimeout, d.timeout))
 	c.timers.Set(now, &d.timer, end)
 	d.pingOverStream(c, now, end, d)
-	if !heard {
+	if !verified {
 		return
 	}
 	eligible := func(h *member) bool { return c.isUsablePeer(now, h) }
@@ -81,7 +81,7 @@ func (d *deathCheck) send(c *Core, now time.Time) {
 func (d *deathCheck) onAck(c *Core, now time.Time, _ *swim.Message) {
 	d.end(c)
 	c.suspectAnswered(now, d.member)
-	c.answeredUs(d.member)
+	c.verifyByAck(d.member)
 }
 
 func (d *deathCheck) end(c *Core) {

@@ -85,7 +85,7 @@ func (c *Core) loadRound(now time.Time) {
 	limit := c.pacer.TransmitLimit()
 	targets := c.gossipTargets(now, c.pacer.LoadFull())
 	if len(targets) == 0 {
-		if len(c.busy) == 0 && (c.unheard == 0 || c.leaving) {
+		if len(c.busy) == 0 && (c.unverified == 0 || c.leaving) {
 			c.dropGossip()
 		} else {
 			c.timers.Set(now, &c.rounds[roundLoad], now.Add(c.p.GossipInterval/busyRetries))
@@ -225,7 +225,7 @@ func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) 
 	if from == nil || from == c.self || from.Gone() {
 		return
 	}
-	if sender != from.Addr() && (!from.Record().ReadsShort() || !c.heard(now, from)) {
+	if sender != from.Addr() && (!from.Record().ReadsShort() || !c.isVerified(now, from)) {
 		return
 	}
 	request := wire.Request{Number: o.Number}

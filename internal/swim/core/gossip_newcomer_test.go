@@ -21,7 +21,7 @@ func TestVerifiedMemberGetsTheBroadcastsThatWaited(t *testing.T) {
 		take(s, &fx)
 		fx.Reset()
 
-		s.answeredUs(s.table.Named("new"))
+		s.verifyByAck(s.table.Named("new"))
 		take(s, &fx)
 		hasPacket := len(fx.Datagrams) == 1 && fx.Datagrams[0].Room > 0
 		if hasPacket != hasDelegate {

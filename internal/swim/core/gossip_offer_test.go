@@ -90,7 +90,7 @@ func TestOnlyAnOfferIsAnsweredAndOnlyOnce(t *testing.T) {
 func TestOffersCauseRequestsForUpdatesAtMembersOnly(t *testing.T) {
 	b := newLoadBench(t, 10, 1, func(p *swim.Params) { p.Off = 0 })
 	b.markGone(b.now, b.table.Named("m3"), swim.Dead)
-	b.now = b.now.Add(2 * heardAfter * b.p.ProbeInterval)
+	b.now = b.now.Add(2 * verifiedAfter * b.p.ProbeInterval)
 	b.handleAlive(b.now, b.record(10, 1, 8))
 	records := wire.AppendOffered(wire.AppendOffered(nil, 1, "m1"), 2, "m2")
 	for _, name := range []string{"m3", "unknown", "me"} {
@@ -157,7 +157,7 @@ func TestRequestsRunUpASmallDebt(t *testing.T) {
 // The request goes back to where the offer came from, like an ack.
 func TestAnUnheardMemberCanOfferFromItsOwnAddress(t *testing.T) {
 	b := newLoadBench(t, 10, 0, func(p *swim.Params) { p.Off = 0 })
-	b.now = b.now.Add(2 * heardAfter * b.p.ProbeInterval)
+	b.now = b.now.Add(2 * verifiedAfter * b.p.ProbeInterval)
 	b.handleAlive(b.now, b.record(10, 1, 8))
 	m := swim.Message{Type: wire.TypeShortAlive, From: b.table.Named("m10").Endpoint()}
 	m.Offer = wire.Offer{From: []byte("m10"), Records: wire.AppendOffered(nil, 2, "m1")}

@@ -19,11 +19,11 @@ func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 		if !c.getsGossip(now, m) {
 			return false
 		}
-		heard := c.heard(now, m)
-		if !heard && !pinged {
+		verified := c.isVerified(now, m)
+		if !verified && !pinged {
 			pinged = c.checkReachability(now, m)
 		}
-		return heard
+		return verified
 	}
 	return c.preferZone(c.choose(packets, eligible), 0, eligible)
 }
@@ -105,7 +105,7 @@ func (c *Core) patternTarget(now time.Time, i, limit int, hasUpdates bool) *memb
 func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
 	steps := (limit + gossip.PatternStep - 1) / gossip.PatternStep
 	m := c.patternMember(step, func(members int) int { return gossip.PatternDistance(now, step, steps, members) })
-	if !c.getsGossip(now, m) || !c.heard(now, m) {
+	if !c.getsGossip(now, m) || !c.isVerified(now, m) {
 		return nil
 	}
 	return m
@@ -132,7 +132,7 @@ func (c *Core) roundRobinTarget(now time.Time, i int) *member {
 		return nil
 	}
 	m := c.table.PresentAfter(c.self, c.pacer.NextDistance(c.rng))
-	if !c.getsGossip(now, m) || !c.heard(now, m) {
+	if !c.getsGossip(now, m) || !c.isVerified(now, m) {
 		return nil
 	}
 	return m

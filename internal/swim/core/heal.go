@@ -70,7 +70,7 @@ func (c *Core) healRound(now time.Time) {
 func (c *Core) pingLost(now time.Time) {
 	for _, n := range c.heal.Members() {
 		// At another address, where it may be invented: see alive.
-		if m := c.table.Named(n.Name); m != nil && m.State() == swim.Alive && c.heard(now, m) {
+		if m := c.table.Named(n.Name); m != nil && m.State() == swim.Alive && c.isVerified(now, m) {
 			c.heal.Found(n.Name)
 		}
 	}

@@ -50,7 +50,7 @@ func (c *Core) refutePreemptively(now time.Time) {
 	}
 	c.announce(now)
 	if c.health.IsolationTimedOut(now) { // so it no longer gossips
-		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !detailsOf(m).unheard }) {
+		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !detailsOf(m).unverified }) {
 			c.sendOwnAlive(m)
 		}
 	}

@@ -43,7 +43,7 @@ func (c *Core) Unwatch(watched swim.Watch) {
 
 // onTimer sends the ping and takes overdue watches down, and sets the timer.
 func (h heartbeat) onTimer(c *Core, now time.Time) {
-	if h.PingIsDue(now, c.heardMembers(now)) {
+	if h.PingIsDue(now, c.verifiedMembers(now)) {
 		h.send(c, now)
 	}
 	next, wentDown := h.Evaluate(now, &c.fx.Watches)

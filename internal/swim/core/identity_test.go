@@ -307,7 +307,7 @@ func TestCertifiedNewcomerIsAskedForItsRefutation(t *testing.T) {
 		part := func(n int) []byte { return slices.Repeat([]byte{0xff}, n) }
 		a.Vsn = wire.Credential{Key: part(wire.KeyLen), Signature: part(wire.SignatureLen), Certificate: part(wire.CertificateLen)}.Into(a.Vsn)
 		v.hear(a)
-		for range admit.MaxUnheardQuestions {
+		for range admit.MaxUnverifiedQuestions {
 			v.mayAsk(v.now, v.table.Named("m1"))
 		}
 		v.handleSuspect(v.now, &wire.Suspect{Incarnation: 1, Node: a.Node, From: []byte("liar")})

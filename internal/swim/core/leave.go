@@ -49,15 +49,15 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 // LeaveConfirmed reports whether all members that sendLeave has told have answered.
 func (c *Core) LeaveConfirmed() bool { return c.ownLeave != nil && c.ownLeave.unanswered <= 0 }
 
-// leaveUnheard reports whether nothing shows yet that the leave message has reached any member.
-func (c *Core) leaveUnheard() bool {
-	return c.ownLeave != nil && !c.ownLeave.heard && c.ownLeave.questioned.IsZero()
+// leaveUnconfirmed reports whether nothing shows yet that the leave message has reached any member.
+func (c *Core) leaveUnconfirmed() bool {
+	return c.ownLeave != nil && !c.ownLeave.acked && c.ownLeave.questioned.IsZero()
 }
 
 // UntilLastRepeat returns how long this node must run for its leave message to survive a short
 // outage. If no member answers, Leave thus takes about 1.3 s with the LAN defaults.
 func (c *Core) UntilLastRepeat(now time.Time) time.Duration {
-	if !c.leaveUnheard() || !c.rounds[roundRepeat].Scheduled() {
+	if !c.leaveUnconfirmed() || !c.rounds[roundRepeat].Scheduled() {
 		return 0
 	}
 	return c.pacer.LastRepeat(c.own.announced).Sub(now)

@@ -17,7 +17,7 @@ import (
 // Only a few nodes send the first ping. The others wait one gossipTick longer, and
 // usually hear the refutation before they would ask. They do not ask an unheard member at all,
 // because a non-member could invent members that leave, and make all nodes ping one address.
-// For an exception see mayAskUnheard.
+// For an exception see mayPingUnverified.
 //
 // An ack is no refutation, because a node that has left answers until its process ends. It
 // says in the ack that it has left, and then the asker waits no longer. For a member
@@ -61,9 +61,9 @@ const leaveCheckers = 4
 // often ends at once, and the program should not see it for long after that.
 const maxLeaveCheckTime = time.Second
 
-// hearLeave handles the leave message of m, which is alive or suspect here.
-func (c *Core) hearLeave(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
-	mustAsk := c.keyed(m) && !c.heard(now, m) // neither gossip nor leaveCheck.onTimer would tell m
+// startLeaveCheck handles the leave message of m, which is alive or suspect here.
+func (c *Core) startLeaveCheck(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
+	mustAsk := c.keyed(m) && !c.isVerified(now, m) // neither gossip nor leaveCheck.onTimer would tell m
 	if mustAsk && !c.mayAsk(now, m) {
 		return
 	}
@@ -130,7 +130,7 @@ func (f *leaveCheck) onTimer(c *Core, now time.Time) {
 	}
 	if now.Before(f.expires) {
 		c.timers.Set(now, &f.timer, f.expires)
-		if f.seq != 0 || c.heard(now, f.member) || c.mayAskUnheard(now, f.member) {
+		if f.seq != 0 || c.isVerified(now, f.member) || c.mayPingUnverified(now, f.member) {
 			f.ask(c)
 		}
 		return
@@ -150,7 +150,7 @@ func (c *Core) acceptLeave(now time.Time, m *member) {
 		c.queueDead(now, m, m.Name())
 	}
 	c.markGone(now, m, swim.Left)
-	if 2*c.table.Live() <= c.table.Len() && !detailsOf(m).unheard {
+	if 2*c.table.Live() <= c.table.Len() && !detailsOf(m).unverified {
 		c.startReconnect(now, m)
 	}
 	c.nameIsFree(now, m)
@@ -199,7 +199,7 @@ const exitCheckDivisor = 16
 // All members ask at the same moment, so the cluster must be small: see leaveDirect.
 func (f *leaveCheck) startExitCheck(c *Core, now time.Time) {
 	m := f.member
-	suitsMember := mayRunHashicorp(m) && !f.listed && c.heard(now, m)
+	suitsMember := mayRunHashicorp(m) && !f.listed && c.isVerified(now, m)
 	if !suitsMember || c.table.Live() > leaveDirect {
 		return
 	}

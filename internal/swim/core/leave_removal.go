@@ -10,7 +10,7 @@ import (
 )
 
 // A program stops serving when Leave returns, so by then no member may list its node. A member removes the node when
-// the node has confirmed its leave message: see hearLeave. So the node tells each member directly, and counts their questions:
+// the node has confirmed its leave message: see startLeaveCheck. So the node tells each member directly, and counts their questions:
 //
 //	leaving node                member
 //	dead ─────────────────────► comes from the node's own address, so the member asks at once

@@ -93,7 +93,7 @@ func TestLeaveMessageIsRepeatedUntilAPingIsAnswered(t *testing.T) {
 		v := gossipingViewer(4)
 		v.Leave(v.now)
 		v.self.Update = nil // gossip has sent all its copies
-		v.ownLeave.heard = answered
+		v.ownLeave.acked = answered
 		v.leaveMessageOf("m0", "m2")
 		v.pingFrom("m2", wire.Ping{SeqNo: 1})
 		v.repeatOwnUpdate(v.now)
@@ -189,7 +189,7 @@ func TestWhenALeaverIsWatchedForItsExit(t *testing.T) {
 	} {
 		v := gossipingViewer(tt.members)
 		m := v.table.Named("m1")
-		v.setUnheard(m, tt.unheard)
+		v.setUnverified(m, tt.unheard)
 		if tt.rtt > 0 {
 			m.RTT.Observe(tt.rtt)
 		}

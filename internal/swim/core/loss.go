@@ -23,7 +23,7 @@ func (c *Core) countLoss(now time.Time, p *probe, result probelog.Result) {
 	case probelog.Stream:
 		how = loss.OnlyStream
 	}
-	if !detailsOf(p.member).unheard {
+	if !detailsOf(p.member).unverified {
 		c.loss.Probed(now, p.sent, p.member, how)
 		c.setLossTimer(now)
 	}
@@ -42,7 +42,7 @@ func (c *Core) handleLossReport(now time.Time, from *swim.Endpoint, ping *wire.P
 		return
 	}
 	m := c.table.Named(r.Node)
-	if m == nil || m.State() == swim.Left || !c.heard(now, m) { // an invented member may have the address of a third party
+	if m == nil || m.State() == swim.Left || !c.isVerified(now, m) { // an invented member may have the address of a third party
 		c.dropped(reason.UnknownParties)
 		return
 	}

@@ -144,7 +144,7 @@ func TestWhatKeepsAReportedMemberFromBeingHidden(t *testing.T) {
 func TestUselessLossReportsAreCounted(t *testing.T) {
 	v := gossipingViewer(40)
 	v.lose("m1", swim.Left)
-	v.setUnheard(v.table.Named("m3"), true)
+	v.setUnverified(v.table.Named("m3"), true)
 	for i := range 32 {
 		v.reportLoss(fmt.Sprint("m", 5+i), 90)
 	}

@@ -22,8 +22,8 @@ type details struct {
 	history    *history        // read with historyOf, write with editHistory
 	nackTime   table.RoundTrip // how long the member, as a helper, takes to send a nack
 	hidden     bool            // users are not told about the member
-	unheard    bool            // read with Core.heard
-	shared     bool            // other members have these details too: see setUnheard
+	unverified bool            // read with Core.heard
+	shared     bool            // other members have these details too: see setUnverified
 	wireBroke  bool            // a wire had broken when this node declared the member dead: see brokenWireCounts
 	pinged     bool            // the member is unheard and has got a ping: see checkReachability
 	mayBeSlow  bool            // its last ack took over ProbeTimeout, or it has refuted since: see recheckRoundTrip

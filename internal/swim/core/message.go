@@ -26,7 +26,7 @@ func (c *Core) Handle(now time.Time, m *swim.Message) {
 		c.handleNack(now, m.From, &m.Nack)
 	case wire.TypeAlive:
 		c.handleGossip(now, &m.From, &m.Alive)
-		c.heardFrom(now, &m.From, m.Alive.Node)
+		c.verifyBySource(now, &m.From, m.Alive.Node)
 	case wire.TypeSuspect:
 		c.handleSuspect(now, &m.Suspect)
 	case wire.TypeDead:

@@ -21,20 +21,20 @@ import (
 //     its updates one round trip later.
 //   - A packet about the member comes from the member's own address. To forge that, a
 //     non-member has to send a packet to each node that is to believe it. See takesOnTrust.
-//   - The member stays alive for heardAfter rounds of probes, because other members would
+//   - The member stays alive for verifiedAfter rounds of probes, because other members would
 //     have accused it if it did not answer them.
 //
 // A node that is still starting counts all members as heard, because in a cluster that starts
 // all at once every member is a newcomer. Some members from push/pulls count as heard too: see
-// vouchedFor.
+// verifiedByMerge.
 
-// heardAfter is the number of rounds of probes after which a member counts as heard, and of
+// verifiedAfter is the number of rounds of probes after which a member counts as heard, and of
 // probe intervals after which a node has no longer just started.
-const heardAfter = 10
+const verifiedAfter = 10
 
-// heard reports whether m has answered a member, as far as this node can tell.
-func (c *Core) heard(now time.Time, m *member) bool {
-	if m.Local == nil || !keptDetails(m).unheard {
+// isVerified reports whether m has answered a member, as far as this node can tell.
+func (c *Core) isVerified(now time.Time, m *member) bool {
+	if m.Local == nil || !keptDetails(m).unverified {
 		return true
 	}
 	if m.State() != swim.Alive || c.p.ProbeInterval <= 0 {
@@ -42,26 +42,26 @@ func (c *Core) heard(now time.Time, m *member) bool {
 	}
 	// In each ProbeInterval every member probes another one. Invented members probe nobody, so
 	// a round takes longer if there are many.
-	rounds := heardAfter * c.table.Len() / max(1, c.table.Len()-c.unheard)
+	rounds := verifiedAfter * c.table.Len() / max(1, c.table.Len()-c.unverified)
 	return c.table.StateAge(now, m) > time.Duration(rounds)*c.p.ProbeInterval
 }
 
-// verifiedCount is the last count of heardMembers.
+// verifiedCount is the last count of verifiedMembers.
 type verifiedCount struct {
 	at      time.Time
 	members int
 }
 
-// heardMembers returns how many members are alive or suspect, and heard. The number may be a
+// verifiedMembers returns how many members are alive or suspect, and heard. The number may be a
 // second old, because counting reads the whole table.
-func (c *Core) heardMembers(now time.Time) int {
-	if c.unheard == 0 {
+func (c *Core) verifiedMembers(now time.Time) int {
+	if c.unverified == 0 {
 		return c.table.Live()
 	}
 	if now.Sub(c.verifiedCount.at) >= time.Second {
 		c.verifiedCount = verifiedCount{at: now}
 		for _, m := range c.table.All() {
-			if !m.Gone() && c.heard(now, m) {
+			if !m.Gone() && c.isVerified(now, m) {
 				c.verifiedCount.members++
 			}
 		}
@@ -71,13 +71,13 @@ func (c *Core) heardMembers(now time.Time) int {
 
 // justStarted reports whether this node has not run for long.
 func (c *Core) justStarted(now time.Time) bool {
-	return now.Sub(c.table.Epoch()) <= heardAfter*c.p.ProbeInterval
+	return now.Sub(c.table.Epoch()) <= verifiedAfter*c.p.ProbeInterval
 }
 
-// vouchedFor reports whether a push/pull shows that a new member is not invented: this node
+// verifiedByMerge reports whether a push/pull shows that a new member is not invented: this node
 // has asked for the table in order to join, or the member is on the host at the other
 // end of the stream. Some transports do not know that host. Then every member counts.
-func (c *Core) vouchedFor(now time.Time, n *swim.Record) bool {
+func (c *Core) verifiedByMerge(now time.Time, n *swim.Record) bool {
 	if !c.merge.running {
 		return false
 	}
@@ -94,48 +94,48 @@ func (c *Core) takesOnTrust(now time.Time, name string) bool {
 	return !c.heal.Reconnects(name) && c.gate.Trusts(now)
 }
 
-// setUnheard marks m as unheard or as heard.
-func (c *Core) setUnheard(m *member, unheard bool) {
-	if detailsOf(m).unheard == unheard {
+// setUnverified marks m as unheard or as heard.
+func (c *Core) setUnverified(m *member, unverified bool) {
+	if detailsOf(m).unverified == unverified {
 		return
 	}
-	if unheard && m.Local == nil {
+	if unverified && m.Local == nil {
 		m.Local = c.unverifiedDetails // saves an allocation for each newcomer
 	} else {
-		editDetails(m, func(r details) details { r.unheard, r.pinged = unheard, false; return r })
+		editDetails(m, func(r details) details { r.unverified, r.pinged = unverified, false; return r })
 	}
-	if unheard {
-		c.unheard++
+	if unverified {
+		c.unverified++
 		return
 	}
-	c.unheard--
+	c.unverified--
 	if sp := detailsOf(m).suspicion; sp != nil {
 		sp.spared = 0 // see beginSuspicion
 	}
 }
 
-// heardFrom notes that a packet came from an address, and was about the member with that name
+// verifyBySource notes that a packet came from an address, and was about the member with that name
 // or sent in its name.
-func (c *Core) heardFrom(now time.Time, from *swim.Endpoint, name []byte) {
-	if c.unheard == 0 {
+func (c *Core) verifyBySource(now time.Time, from *swim.Endpoint, name []byte) {
+	if c.unverified == 0 {
 		return
 	}
 	m := c.table.Find(name)
-	if m == nil || !detailsOf(m).unheard {
+	if m == nil || !detailsOf(m).unverified {
 		return
 	}
 	if m.Addr() == from.Addr && c.takesOnTrust(now, m.Name()) {
-		c.setUnheard(m, false)
+		c.setUnverified(m, false)
 	}
 }
 
-// answeredUs notes that m has answered this node. If m was unheard, it gets the gossip that
+// verifyByAck notes that m has answered this node. If m was unheard, it gets the gossip that
 // waited for the answer.
-func (c *Core) answeredUs(m *member) {
-	if !detailsOf(m).unheard {
+func (c *Core) verifyByAck(m *member) {
+	if !detailsOf(m).unverified {
 		return
 	}
-	c.setUnheard(m, false)
+	c.setUnverified(m, false)
 	c.gate.NewMemberAnswered()
 	mayHaveBroadcasts := c.p.UserGossip && !c.pacer.UserIsEmpty()
 	if !m.Gone() && (c.gossip.Len() > 0 || mayHaveBroadcasts) {
@@ -144,15 +144,15 @@ func (c *Core) answeredUs(m *member) {
 	}
 }
 
-// mayAskUnheard reports whether an unheard member gets one ping before it is removed. Usually gossip
+// mayPingUnverified reports whether an unheard member gets one ping before it is removed. Usually gossip
 // tells it of the accusation and brings its refutation, but not while gossip is behind. Invented members
 // can cause that. So each host gets few such pings.
-func (c *Core) mayAskUnheard(now time.Time, m *member) bool {
+func (c *Core) mayPingUnverified(now time.Time, m *member) bool {
 	return c.gate.MayAskHost(now, m.Addr().Addr(), c.gossipIsBehind())
 }
 
 // mayAsk reports whether m may get a question now, and counts it.
-func (c *Core) mayAsk(now time.Time, m *member) bool { return c.gate.MayAsk(now, c.heard(now, m)) }
+func (c *Core) mayAsk(now time.Time, m *member) bool { return c.gate.MayAsk(now, c.isVerified(now, m)) }
 
 // updateFromNonMember counts an update that is not believed because of the host that it came from.
 // That host may be a member too, which this node does not know yet: when many nodes join at

@@ -17,7 +17,7 @@ type ownLeave struct {
 	wait       swim.Ticket
 	sent       time.Time
 	unanswered int  // pings
-	heard      bool // one of them has been answered
+	acked      bool // one of them has been answered
 
 	// See AwaitRemoval.
 	removal    swim.Ticket
@@ -69,7 +69,7 @@ func (f *ownLeave) pingWithLeave(c *Core, m *member) {
 func (f *ownLeave) onAck(c *Core, _ time.Time, in *swim.Message) {
 	delete(c.awaited, in.Ack.SeqNo)
 	c.rtt.Observe(in.Received.Sub(f.sent)) // for DeliveryTime, in a node that has not probed yet
-	f.heard = true
+	f.acked = true
 	f.unanswered--
 	if f.unanswered == 0 {
 		c.fx.Completed = append(c.fx.Completed, swim.Completion{Ticket: f.wait, OK: true})

@@ -35,8 +35,8 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, ping *wire.Ping, a
 	listed := c.table.Find(ping.SourceNode)
 	ack := c.encodeAck(now, listed, ping, ackPayload)
 	d := c.fx.Emit(ack)
-	if c.unheard > 0 {
-		c.heardFrom(now, from, ping.SourceNode)
+	if c.unverified > 0 {
+		c.verifyBySource(now, from, ping.SourceNode)
 	}
 	member := replyToListed(listed, &d.To, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
 	if member == nil {

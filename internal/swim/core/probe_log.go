@@ -83,11 +83,11 @@ func (c *Core) logPing(now time.Time, m *member, seq uint32) {
 // ping came from its host. Any other sender gets a bare ack.
 func (c *Core) handleLogRequest(now time.Time, from *swim.Endpoint, ping *wire.Ping) {
 	var to swim.Endpoint
-	c.heardFrom(now, from, ping.SourceNode)
+	c.verifyBySource(now, from, ping.SourceNode)
 	m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
 	ack := wire.Ack{SeqNo: ping.SeqNo}
 	fromItsHost := !from.Addr.IsValid() || from.Addr.Addr() == to.Addr.Addr()
-	isMember := m != nil && !m.Gone() && c.heard(now, m)
+	isMember := m != nil && !m.Gone() && c.isVerified(now, m)
 	if isMember && fromItsHost && c.log.mayCollect(now, m) {
 		ack.Got = c.ReadLog(now, ping.Want, c.p.PacketRoom-ackOverhead)
 		if ack.Got != nil && probelog.Kind(ping.Want[0]) == probelog.NoStream {

@@ -43,9 +43,9 @@ func (c *Core) probeRound(now, due time.Time) {
 	if m != nil {
 		c.startProbeWithGrace(now, m, c.health.Grace(now.Sub(due)))
 		c.roundsProbe = detailsOf(m).probe
-		if !c.heard(now, m) {
+		if !c.isVerified(now, m) {
 			// Invented members could use up the probes, and crashes would be noticed minutes late.
-			for _, m := range c.table.Pick(1, c.rng, func(m *member) bool { return c.mayProbe(m) && c.heard(now, m) }) {
+			for _, m := range c.table.Pick(1, c.rng, func(m *member) bool { return c.mayProbe(m) && c.isVerified(now, m) }) {
 				c.startProbe(now, m)
 			}
 		}

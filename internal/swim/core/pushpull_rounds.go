@@ -45,7 +45,7 @@ func (c *Core) pushPullTargets(now time.Time, k int) []*member {
 
 // isUsablePeer reports whether m is another member that can be asked for its table or for help.
 func (c *Core) isUsablePeer(now time.Time, m *member) bool {
-	return m != c.self && m.State() == swim.Alive && c.heard(now, m)
+	return m != c.self && m.State() == swim.Alive && c.isVerified(now, m)
 }
 
 // roundEnded plans the next round.

@@ -33,7 +33,7 @@ func (c *Core) checkReachability(now time.Time, m *member) bool {
 
 func (g *reachabilityCheck) onAck(c *Core, _ time.Time, _ *swim.Message) {
 	c.end(&g.ping, g)
-	c.answeredUs(g.member)
+	c.verifyByAck(g.member)
 }
 
 func (g *reachabilityCheck) onTimer(c *Core, _ time.Time) { c.end(&g.ping, g) }

@@ -75,7 +75,7 @@ func (q *recordQuery) onTimer(c *Core, now time.Time) {
 	c.timers.Set(now, &q.timer, now.Add(c.p.ProbeTimeout))
 	// A suspect that is heard or has a certificate is always asked, because a flood could hide its refutation
 	// otherwise. Any other suspect may be invented.
-	exists := c.heard(now, m) || c.credentialOf(extendedVersions(m)).until > 0
+	exists := c.isVerified(now, m) || c.credentialOf(extendedVersions(m)).until > 0
 	if (m.State() != swim.Suspect || !exists) && !c.mayAsk(now, m) {
 		return
 	}

@@ -310,7 +310,7 @@ func TestNewcomersThatAnswerMakeRoom(t *testing.T) {
 			name := fmt.Sprint("new", i)
 			s.handleAlive(now, testkit.Alive(name, 1, 2))
 			if m := s.table.Named(name); m != nil && test.answerEvery > 0 && i%test.answerEvery == 0 {
-				s.answeredUs(m)
+				s.verifyByAck(m)
 			}
 			take(s, &fx)
 			fx.Reset()
@@ -510,7 +510,7 @@ func TestOverlappingMergesKeepTheirOrigins(t *testing.T) {
 	s.BeginMerge(netip.MustParseAddr("10.0.0.2"), true, nil, 2)
 	a := testkit.Alive("invented", 1, 9)
 	s.Merge(now, nonMember, []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
-	if s.heard(now, s.table.Named("invented")) {
+	if s.isVerified(now, s.table.Named("invented")) {
 		t.Error("the invented member counts as heard")
 	}
 }

@@ -46,15 +46,15 @@ func (c *Core) repeatOwnUpdate(now time.Time) {
 	}
 	send := c.sendOwnAlive
 	if c.leaving {
-		if c.ownLeave != nil && !c.ownLeave.heard {
+		if c.ownLeave != nil && !c.ownLeave.acked {
 			c.ownLeave.sendToListers(c, nil) // also after one has asked, because the others may have missed every copy
 		}
-		if !c.leaveUnheard() {
+		if !c.leaveUnconfirmed() {
 			return
 		}
 		send = func(m *member) { c.ownLeave.pingWithLeave(c, m) }
 	}
-	eligible := func(m *member) bool { return c.getsGossip(now, m) && !m.Gone() && c.heard(now, m) }
+	eligible := func(m *member) bool { return c.getsGossip(now, m) && !m.Gone() && c.isVerified(now, m) }
 	for _, m := range c.choose(c.p.GossipNodes, eligible) {
 		send(m)
 	}

@@ -128,7 +128,7 @@ func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
 // is a newer update.
 func (c *Core) mayPiggyback(now time.Time, m *member) bool {
 	isOtherMember := m != nil && m != c.self && !m.Gone()
-	if !isOtherMember || !c.heard(now, m) {
+	if !isOtherMember || !c.isVerified(now, m) {
 		return false
 	}
 	return c.gossip.MayAnswer(m, now.Sub(c.table.Epoch()), max(c.p.ProbeInterval, c.p.GossipInterval)/2)

@@ -75,7 +75,7 @@ func (c *Core) PingStale(now time.Time) (timeout time.Duration) {
 }
 
 func (c *Core) pingStale(now time.Time, m *member) {
-	if !c.heard(now, m) { // an invented member may have the address of a third party
+	if !c.isVerified(now, m) { // an invented member may have the address of a third party
 		return
 	}
 	seq, ok := c.reconcile.Stale.Ask(now, m.Name())

@@ -31,10 +31,10 @@ func (c *Core) reap(now time.Time) {
 			c.dropUpdate(m) // if the name returns, it is another member
 			c.gate.MemberRemoved()
 			c.endOldAddressCheck(m)
-			if !detailsOf(m).unheard { // otherwise it may have been invented
+			if !detailsOf(m).unverified { // otherwise it may have been invented
 				c.reconcile.AddTombstone(now, m.Name(), m.Incarnation())
 			}
-			c.setUnheard(m, false)
+			c.setUnverified(m, false)
 			return true
 		}
 		longest = max(longest, age)

@@ -155,7 +155,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	if moved || m.Gone() { // another process, or another path to it
 		c.forgetPath(now, m, record, returned)
 	}
-	if !detailsOf(m).unheard { // otherwise the update may be forged: see healRound
+	if !detailsOf(m).unverified { // otherwise the update may be forged: see healRound
 		c.heal.Found(record.Name)
 	}
 
@@ -216,7 +216,7 @@ func (c *Core) forgetPath(now time.Time, m *member, n *swim.Record, returned boo
 	m.RTT = table.RoundTrip{}
 	editDetails(m, func(r details) details { r.nackTime = table.RoundTrip{}; return r })
 	needsProof := c.p.Has(swim.MechHeard) && !returned && !c.justStarted(now)
-	c.setUnheard(m, needsProof && !c.vouchedFor(now, n))
+	c.setUnverified(m, needsProof && !c.verifiedByMerge(now, n))
 }
 
 // queueChangedRecord queues the record that has replaced old, in the class that suits the change.

@@ -104,7 +104,7 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, s
 	case detailsOf(m).leaveCheck != nil && incarnation <= m.Incarnation():
 		// m is leaving, and this is nothing new.
 	case from == m.Name():
-		c.hearLeave(now, m, incarnation, sender)
+		c.startLeaveCheck(now, m, incarnation, sender)
 	case now.Sub(historyOf(m).finalProbeAt) < c.p.ShortestAckTimeout():
 		// No honest member declares m dead twice in that time, and each verdict costs the member a ping.
 	default:
@@ -130,7 +130,7 @@ func (c *Core) handleRemoteDead(now time.Time, m *member, incarnation uint32, fr
 	}
 	sp.declaredDead, sp.declaredBy = true, from
 	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceDeclared, From: from})
-	if detailsOf(m).unheard {
+	if detailsOf(m).unverified {
 		sp.max = sp.min
 		c.setSuspicionTimer(now, m)
 	} else if !c.startFinalProbe(now, m) {
@@ -154,7 +154,7 @@ func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceDead})
 	if state == swim.Left {
 		c.forgive(n.Name)
-	} else if !detailsOf(m).unheard {
+	} else if !detailsOf(m).unverified {
 		c.startReconnect(now, m)
 	}
 	c.watchedGone(now, m)

@@ -225,7 +225,7 @@ func (s *suspicion) runDueStep(c *Core, now time.Time, m *member) (waits bool) {
 	if c.spareIfAnswered(now, m) || c.startFinalProbe(now, m) {
 		return true
 	}
-	if detailsOf(m).unheard && c.mayAskUnheard(now, m) {
+	if detailsOf(m).unverified && c.mayPingUnverified(now, m) {
 		c.pingSuspect(m, c.pings.newSeq()) // only a refutation counts, not the ack
 		s.notBefore = now.Add(c.p.ProbeTimeout)
 		c.setSuspicionTimer(now, m)

@@ -92,7 +92,7 @@ func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*mem
 	self := c.table.Position(c.self)
 	size := c.table.Len()
 	for i := 1; i < size && n > 0; i++ {
-		if m := c.table.At(self + size + direction*i); m.Record().Wired() && !m.Gone() && c.heard(now, m) {
+		if m := c.table.At(self + size + direction*i); m.Record().Wired() && !m.Gone() && c.isVerified(now, m) {
 			dst = append(dst, c.table.Own(m))
 			n--
 		}
@@ -208,7 +208,7 @@ func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim
 			makesRoom := full && old.unproven()
 			return replaced || makesRoom
 		})
-		c.heardFrom(now, backport.New(m.Endpoint()), req.SourceNode)
+		c.verifyBySource(now, backport.New(m.Endpoint()), req.SourceNode)
 	}
 	if c.wires.accepted() == maxAccepted {
 		return 0, w.path

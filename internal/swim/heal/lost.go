@@ -50,15 +50,15 @@ const (
 
 // lost is a failed member that this node looks for.
 type lost struct {
-	node     *swim.Node
-	since    time.Time
-	cluster  swim.ClusterIDs // this node's when it lost the member, whatever it merges later
-	unheard  bool            // it has never answered this node
-	answered bool            // since it was lost
-	reached  bool            // tables were exchanged, and the member is still not alive here
-	crashed  bool            // witnesses have seen its process end
-	alone    bool            // soon after that, a node with its name and address was found alone
-	dialAt   time.Time       // it has answered, and gets a push/pull at that time: see Answered
+	node       *swim.Node
+	since      time.Time
+	cluster    swim.ClusterIDs // this node's when it lost the member, whatever it merges later
+	unverified bool            // it has never answered this node
+	answered   bool            // since it was lost
+	reached    bool            // tables were exchanged, and the member is still not alive here
+	crashed    bool            // witnesses have seen its process end
+	alone      bool            // soon after that, a node with its name and address was found alone
+	dialAt     time.Time       // it has answered, and gets a push/pull at that time: see Answered
 }
 
 // Search holds the lost members and the seeds of one node. After each call that takes the time, Next may have changed.
@@ -120,9 +120,9 @@ func (h *Search) Stop() { h.leaving, h.due = true, time.Time{} }
 func (h *Search) Lost(now time.Time, m *table.Member, cluster swim.ClusterIDs) {
 	n := &m.Record().Node
 	h.Found(n.Name)
-	h.lost = append(h.lost, lost{node: n, since: now, cluster: cluster, unheard: m.RTT.Mean == 0})
+	h.lost = append(h.lost, lost{node: n, since: now, cluster: cluster, unverified: m.RTT.Mean == 0})
 	if len(h.lost) > maxLost {
-		h.lost = dropOldest(h.lost, func(l lost) bool { return l.unheard })
+		h.lost = dropOldest(h.lost, func(l lost) bool { return l.unverified })
 	}
 	h.expedite(now)
 }

@@ -17,7 +17,7 @@ type earlyIntent struct {
 	time           uint64
 	leave, guessed bool
 	expires        time.Time // then it is no longer applied
-	heard          time.Time // when the last copy came; it is remembered while more may come
+	lastSeen       time.Time // when the last copy came; it is remembered while more may come
 }
 
 const (
@@ -135,7 +135,7 @@ func (c *Core) keepEarlyIntent(now time.Time, in message.Intent, guessed bool) b
 	losesTie := in.LTime == old.time && (guessed || !old.guessed) // only a real intent wins, and only over a guess
 	switch {
 	case known && (in.LTime < old.time || losesTie):
-		old.heard = now
+		old.lastSeen = now
 		c.early[in.Node] = old
 		return false
 	case len(in.Node) > swim.MaxNameLen:

@@ -160,7 +160,7 @@ func (c *Core) erase(now time.Time, m *member, pruned bool) {
 	c.gone = without(c.gone, m)
 	c.endDeparture(m)
 	if len(c.early) < maxEarlyIntents {
-		c.early[m.Name] = earlyIntent{time: m.statusTime, expires: now.Add(c.p.IntentTimeout), heard: now}
+		c.early[m.Name] = earlyIntent{time: m.statusTime, expires: now.Add(c.p.IntentTimeout), lastSeen: now}
 	}
 	if m.Status == Failed {
 		c.search.rememberReaped(m.Node)

@@ -139,7 +139,7 @@ func TestOnlyDeparturesPassALongRowOfUnsettledViews(t *testing.T) {
 		false: {
 			"a join":             asItIs,
 			"a small first view": func(g *group) { g.s.Number, g.s.Size, g.co.settled = 0, 2, 0 },
-			"a lease of silence": func(g *group) { g.p["e"].heard -= testLease },
+			"a lease of silence": func(g *group) { g.p["e"].verifiedAt -= testLease },
 		},
 		true: {
 			"a shorter row": func(g *group) { g.s.Number-- },
@@ -353,7 +353,7 @@ func TestNewProcessSharesASingleSeatWithAnOlderOne(t *testing.T) {
 		g.s.VoterSet = g.s.VoterSet[:1]
 		g.now += tc.age
 		b := g.p["b"]
-		b.sent, b.renewedAt, b.heard = g.now+tc.older, g.now, g.now
+		b.sent, b.renewedAt, b.verifiedAt = g.now+tc.older, g.now, g.now
 		if got := g.nextCommittee(); got != tc.want {
 			t.Errorf("coordinator's age %v, b older by %v: proposed voters = %q, want %q", tc.age, tc.older, got, tc.want)
 		}

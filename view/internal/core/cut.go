@@ -170,7 +170,7 @@ func (c *coordinator) addDepartures(change *state.Change) (staying, asking []*pr
 			}
 		case p.leaving:
 			change.Left = append(change.Left, p.boot)
-		case p.reportedGone || c.now-p.heard > c.silenceLimit():
+		case p.reportedGone || c.now-p.verifiedAt > c.silenceLimit():
 			change.Failed = append(change.Failed, p.boot)
 		default:
 			staying = append(staying, p)
@@ -181,7 +181,7 @@ func (c *coordinator) addDepartures(change *state.Change) (staying, asking []*pr
 
 // wantsToJoin reports whether a process outside the view has lately asked to join it.
 func (c *coordinator) wantsToJoin(p *process) bool {
-	return p.ready && !p.leaving && c.now-p.heard < applicantSilence(c.lease())
+	return p.ready && !p.leaving && c.now-p.verifiedAt < applicantSilence(c.lease())
 }
 
 // mayJoin reports whether the group can use a process. One that cannot write would return to its
@@ -193,7 +193,7 @@ func (c *coordinator) mayJoin(p *process) bool {
 
 // mayFailSoon reports whether a member is late with its renewal, or with its answer to a roll call.
 func (c *coordinator) mayFailSoon(p *process) bool {
-	return c.now-p.heard > lateSilence(c.lease()) || c.missesRollCall(p)
+	return c.now-p.verifiedAt > lateSilence(c.lease()) || c.missesRollCall(p)
 }
 
 // awaitsLease reports whether a member has got no lease in the newest view yet.

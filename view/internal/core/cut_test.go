@@ -58,7 +58,7 @@ func TestHowLongAViewWaitsForFurtherChanges(t *testing.T) {
 			}
 			g.now += step
 			for _, p := range g.p {
-				p.heard += step
+				p.verifiedAt += step
 			}
 		}
 		return g.now - began
@@ -66,7 +66,7 @@ func TestHowLongAViewWaitsForFurtherChanges(t *testing.T) {
 	outcomes(t, (*group).addApplicant, untilProposal, map[time.Duration]when{
 		step: {"nobody is in doubt": asItIs},
 		testLease: {
-			"a member stays late": func(g *group) { g.p["b"].heard -= testLease/2 + 1 },
+			"a member stays late": func(g *group) { g.p["b"].verifiedAt -= testLease/2 + 1 },
 			"a failure follows, and nobody answers the roll call": func(g *group) {
 				g.co.cut()
 				g.now += step

@@ -125,7 +125,7 @@ func (c *coordinator) knownView(m *wire.Message) uint64 {
 func (c *coordinator) observeLiveness(p *process, age time.Duration, knows uint64) {
 	if knows == c.state().Number {
 		unanswered := max(0, age-renewInterval(c.lease()))
-		p.heard = max(p.heard, c.now-unanswered)
+		p.verifiedAt = max(p.verifiedAt, c.now-unanswered)
 	}
 	if age < c.lease() {
 		p.reportedGone = false

@@ -138,7 +138,7 @@ func (c *coordinator) retiring() map[*process]bool {
 
 // isResponsive reports whether a process has renewed lately, and has got answers.
 func (c *coordinator) isResponsive(p *process) bool {
-	return c.now-min(p.renewedAt, p.heard) < candidateSilence(c.lease())
+	return c.now-min(p.renewedAt, p.verifiedAt) < candidateSilence(c.lease())
 }
 
 // choose fills the seats beside the first: from the emptiest zone, then with stored state, then with active members,

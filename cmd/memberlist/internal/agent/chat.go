@@ -72,19 +72,19 @@ func parseChat(b []byte) (m chatMessage, ok bool) {
 // plainDelegate is the Delegate of a plain member. It has the metadata, and hears each chat message once.
 type plainDelegate struct {
 	memberlist.NopDelegate
-	meta  string
-	chats bool                    // whether it passes chat messages on
-	heard func(from, text string) // from is empty for the user message of another program
-	queue memberlist.TransmitLimitedQueue
-	list  atomic.Pointer[memberlist.Memberlist] // nil until Create has returned
+	meta      string
+	chats     bool                    // whether it passes chat messages on
+	onMessage func(from, text string) // from is empty for the user message of another program
+	queue     memberlist.TransmitLimitedQueue
+	list      atomic.Pointer[memberlist.Memberlist] // nil until Create has returned
 
 	mu     sync.Mutex
 	seen   map[chatID]bool
 	recent []chatID // the keys of seen, oldest first
 }
 
-func newPlainDelegate(meta string, chats bool, heard func(from, text string)) *plainDelegate {
-	d := &plainDelegate{meta: meta, chats: chats, heard: heard, seen: map[chatID]bool{}}
+func newPlainDelegate(meta string, chats bool, onMessage func(from, text string)) *plainDelegate {
+	d := &plainDelegate{meta: meta, chats: chats, onMessage: onMessage, seen: map[chatID]bool{}}
 	d.queue.RetransmitMult = chatRetransmitMult
 	d.queue.NumNodes = func() int {
 		if list := d.list.Load(); list != nil {
@@ -108,9 +108,9 @@ func (d *plainDelegate) Backlog() transmit.Backlog {
 
 func (d *plainDelegate) NotifyMsg(b []byte) {
 	if m, ok := parseChat(b); !ok {
-		d.heard("", string(b))
+		d.onMessage("", string(b))
 	} else if d.passOn(m) {
-		d.heard(m.from, m.text)
+		d.onMessage(m.from, m.text)
 	}
 }
 
