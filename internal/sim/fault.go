@@ -225,8 +225,8 @@ func (c *Cluster) limitCPU(cores float64) {
 	c.Net.LimitCPU(cores, all...)
 }
 
-// calm ends all faults at once. Nodes that do not run stay down.
-func (c *Cluster) calm() {
+// endFaults ends all faults at once. Nodes that do not run stay down.
+func (c *Cluster) endFaults() {
 	c.quiet = c.Net.Now() + 10*time.Second // a wrong belief may outlive its cause by some seconds
 	c.Net.Heal()
 	c.limitCPU(0)

@@ -45,7 +45,7 @@ func (c *Case) Run(trace *Trace) (r Result) {
 		cluster.Schedule(f)
 	}
 	cluster.Run(c.Ends)
-	cluster.calm()
+	cluster.endFaults()
 	if live := cluster.live(); len(live) > 0 {
 		r.Rule, r.Err = c.checkRecovery(cluster, &live[0].Params, &r)
 	}
@@ -74,12 +74,12 @@ func (c *Case) checkRecovery(cluster *Cluster, p *swim.Params, r *Result) (rule 
 	}
 	old := oldUpdateTime(p, c.Nodes)
 	limit := agreeLimit*p.PushPullInterval + old
-	for _, calm := range []time.Duration{0, old} {
-		cluster.Run(calm)
+	for _, wait := range []time.Duration{0, old} {
+		cluster.Run(wait)
 		if !cluster.RunUntil(limit, p.ProbeInterval, func() bool { return cluster.componentsDisagree() == "" }) {
 			return "component", fmt.Errorf("at %v, %v after the faults ended: %s", cluster.Net.Now(), cluster.Net.Now()-c.Ends, cluster.componentsDisagree())
 		}
-		if calm == 0 {
+		if wait == 0 {
 			r.Healed = cluster.Net.Now() - c.Ends
 		}
 	}

@@ -137,7 +137,7 @@ func (c *Core) resumeCrashCheck(now time.Time, m *member) {
 // incarnation. Members that have the change ignore the accusation, so the witness needs the change quickly.
 func (c *Core) expediteMetaChange(now time.Time, m *member) {
 	if m.Update != nil && m.Update.Value.Class == gossip.MetaChange {
-		c.pacer.Expedite(c.health.Unsettled(now))
+		c.pacer.Expedite(c.health.RecentRefutation(now))
 		// A push/pull may have raised m.incarnation without bringing the record.
 		c.queueUrgent(now, update{Kind: wire.TypeAlive, About: m, Incarnation: m.Update.Value.Incarnation}, 0)
 	}

@@ -76,7 +76,7 @@ func (c *Core) queue(now time.Time, n update, headStart int) {
 	c.push(now, n, headStart)
 	sp := detailsOf(n.About).suspicion
 	crash := sp != nil && len(sp.witnesses) > 0
-	c.pacer.Queued(c.health.Unsettled(now), crash)
+	c.pacer.Queued(c.health.RecentRefutation(now), crash)
 	if crash && c.prefersZone() { // most packets stay in the zone, so a few would miss members elsewhere
 		c.pacer.ExpediteRepeats()
 	}

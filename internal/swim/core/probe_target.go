@@ -109,7 +109,7 @@ func (c *Core) mayProbeMore(now time.Time) bool {
 	if c.extraStarted >= extraProbes || partition {
 		return false
 	}
-	losesPackets := c.health.Unsettled(now) || c.health.ProbesKeepFailing(now)
+	losesPackets := c.health.RecentRefutation(now) || c.health.ProbesKeepFailing(now)
 	return !losesPackets && !c.health.Overloaded()
 }
 

@@ -273,7 +273,7 @@ func (s *suspicion) inSecondQuarter(now time.Time) bool {
 func (c *Core) forwardFailures(now time.Time) {
 	t := &c.table
 	many := t.Count(swim.Suspect)+t.Count(swim.Dead) >= max(gossip.ManySuspects, t.Len()/10)
-	unsure := c.health.Unsettled(now) || c.health.Overloaded() || c.health.RecentlyIsolated()
+	unsure := c.health.RecentRefutation(now) || c.health.Overloaded() || c.health.RecentlyIsolated()
 	enabled := c.p.Has(swim.MechPassOn) && c.followsPattern() && c.p.GossipInterval > 0
 	if !many || unsure || !enabled {
 		return

@@ -107,16 +107,16 @@ func (p *Pacer) SetLast(last time.Time) { p.updates.last = last }
 func (p *Pacer) MarkUrgent() { p.updates.markUrgent() }
 
 // Queued says that an update was queued. crash says that witnesses have seen its member crash.
-func (p *Pacer) Queued(unsettled, crash bool) {
+func (p *Pacer) Queued(recentRefutation, crash bool) {
 	if p.load != nil {
 		p.load.fresh = true
 	}
-	p.updates.fresh = p.freshRounds(unsettled)
+	p.updates.fresh = p.freshRounds(recentRefutation)
 	switch {
 	case !crash:
 	case p.suspectOrDead() >= ManySuspects: // much of the gossip goes to members that have crashed, so the repeats cannot wait
 		p.ExpediteRepeats()
-	case unsettled: // packets are being lost
+	case recentRefutation: // packets are being lost
 		p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(false)+1)
 	default:
 		p.Expedite(false)
@@ -129,15 +129,15 @@ func (p *Pacer) ExpediteRepeats() {
 }
 
 // Expedite lets the next rounds follow as quickly as those with the update about a crash.
-func (p *Pacer) Expedite(unsettled bool) {
-	p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(unsettled))
+func (p *Pacer) Expedite(recentRefutation bool) {
+	p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(recentRefutation))
 }
 
 // freshRounds returns how many rounds follow quickly on fresh updates. While updates keep coming
 // there are half as many, because the rounds for the next update will carry this update too.
-func (p *Pacer) freshRounds(unsettled bool) int {
+func (p *Pacer) freshRounds(recentRefutation bool) int {
 	packets := FreshPackets
-	if p.expectsUpdates(unsettled) {
+	if p.expectsUpdates(recentRefutation) {
 		packets /= 2
 	}
 	return 1 + (packets-1)/max(1, p.params.GossipNodes)
@@ -145,8 +145,8 @@ func (p *Pacer) freshRounds(unsettled bool) int {
 
 // expectsUpdates reports whether more accusations, refutations or verdicts are likely to follow soon.
 // unsettled says that a suspect has refuted lately.
-func (p *Pacer) expectsUpdates(unsettled bool) bool {
-	if unsettled {
+func (p *Pacer) expectsUpdates(recentRefutation bool) bool {
+	if recentRefutation {
 		return true
 	}
 	return p.table.Count(swim.Suspect) >= ManySuspects && p.updates.crashRounds == 0

@@ -54,10 +54,10 @@ func (p *Pacer) Filled(full bool) {
 func (p *Pacer) Full() bool { return p.updates.full }
 
 // End follows the last packet of r.
-func (p *Pacer) End(r Round, unsettled bool) {
+func (p *Pacer) End(r Round, recentRefutation bool) {
 	if p.updates.full {
-		p.updates.fresh = p.freshRounds(unsettled) // for the updates that had no room
-	} else if r.HasUpdates && p.expectsUpdates(unsettled) {
+		p.updates.fresh = p.freshRounds(recentRefutation) // for the updates that had no room
+	} else if r.HasUpdates && p.expectsUpdates(recentRefutation) {
 		// The round costs a quarter more. So a steady flow of accusations and refutations travels in fewer and fuller packets.
 		p.updates.urgentBusyUntil = p.updates.urgentBusyUntil.Add(p.params.GossipInterval / 4)
 	}

@@ -102,11 +102,11 @@ func (h *Health) Doubtful(now time.Time) bool {
 	return !h.outcomes.doubtfulSince.IsZero() && now.Sub(h.outcomes.doubtfulSince) <= maxDoubtfulTime
 }
 
-// Unsettled reports whether a suspect has refuted in the last calmAfter intervals. Then a
+// RecentRefutation reports whether a suspect has refuted in the last recentRefutationIntervals intervals. Then a
 // suspicion points to loss, not to a crash. Extra probes would fail too, and each failure would
 // make all members start more of them.
-func (h *Health) Unsettled(now time.Time) bool {
-	return now.Sub(h.outcomes.anyRefuted) < calmAfter*h.p.ProbeInterval
+func (h *Health) RecentRefutation(now time.Time) bool {
+	return now.Sub(h.outcomes.anyRefuted) < recentRefutationIntervals*h.p.ProbeInterval
 }
 
-const calmAfter = 30
+const recentRefutationIntervals = 30

@@ -123,11 +123,11 @@ func removesMembers(change *state.Change) bool { return len(change.Failed)+len(c
 func (c *coordinator) planProposal(hasLate bool) (due bool) {
 	lease := c.lease()
 	batchEnd := min(c.grewAt+batchDelay(lease), c.beganAt+maxBatchTime(lease))
-	calm := c.runBy(max(batchEnd, c.viewAt+minViewInterval(lease)))
-	if calm && hasLate {
+	batchIsOver := c.runBy(max(batchEnd, c.viewAt+minViewInterval(lease)))
+	if batchIsOver && hasLate {
 		return c.runBy(c.beganAt + maxLateWait(lease))
 	}
-	return calm
+	return batchIsOver
 }
 
 // pendingChange returns how the view should change, how many changes that is, and whether the view
