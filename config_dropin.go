@@ -48,12 +48,12 @@ func (c *Config) HideRestarts() {
 	if c == nil || c.hiding.on {
 		return
 	}
-	c.hiding = restartHiding{on: true, tolerance: c.usualRestart()}
+	c.hiding = restartHiding{on: true, tolerance: c.defaultRestartTolerance()}
 	c.RestartTolerance = cmp.Or(c.RestartTolerance, c.hiding.tolerance)
 	c.FlapHold = cmp.Or(c.FlapHold, -1)
 }
 
-func (c *Config) usualRestart() time.Duration {
+func (c *Config) defaultRestartTolerance() time.Duration {
 	return restartIntervals * min(period(c.ProbeInterval), longestProbe)
 }
 
@@ -66,5 +66,5 @@ func (c *Config) restartTolerance() time.Duration {
 	if c.toleranceIsChosen() {
 		return period(c.RestartTolerance)
 	}
-	return c.usualRestart()
+	return c.defaultRestartTolerance()
 }

@@ -44,7 +44,7 @@ func (m *Map) evidence(now time.Time) (probes []observed) {
 		case memberlist.StateLeft:
 			cutoff[i] = math.MaxInt32
 		default:
-			cutoff[i] += ticks(usualProbe * m.o.Interval)
+			cutoff[i] += ticks(normalProbe * m.o.Interval)
 		}
 	}
 	m.each(m.tick(now.Add(-length-m.period())), m.tick(now), func(prober, target *source, p *probe) {

@@ -64,7 +64,7 @@ func (m *Map) Requests(now time.Time) (due []Request) {
 		}
 		if r, ok := m.wanted(now, s); ok {
 			s.asking = true
-			m.spend(packetOverhead + usualAnswer)
+			m.spend(packetOverhead + estimatedAnswer)
 			due = append(due, Request{
 				Member: s.Name,
 				Want:   r.Encode(),
@@ -114,7 +114,7 @@ func (m *Map) lacks(now time.Time, s *source, age time.Duration) bool {
 
 // Handle takes the answer to a request. got is empty if there was none. The map then asks again, less and less often.
 func (m *Map) Handle(now time.Time, r Request, got []byte) {
-	m.spend(len(got) - usualAnswer)
+	m.spend(len(got) - estimatedAnswer)
 	s := m.byName[r.Member]
 	if s == nil || !s.asking {
 		return

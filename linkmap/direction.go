@@ -42,7 +42,7 @@ func (m *Map) lostLeg(prober *source, p probe) leg {
 	if target == nil || !target.answered() {
 		return 0
 	}
-	began := p.at - ticks(usualProbe*m.o.Interval)
+	began := p.at - ticks(normalProbe*m.o.Interval)
 	if began < target.logFrom || p.at >= target.logUntil {
 		return 0 // the map does not have that part of the log
 	}

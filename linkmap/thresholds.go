@@ -47,9 +47,9 @@ const (
 	rowFrom = 100
 
 	// A request and its answer take packetOverhead bytes besides Got. Until the answer is there, Got
-	// counts as usualAnswer.
-	packetOverhead = 180
-	usualAnswer    = 560
+	// counts as estimatedAnswer.
+	packetOverhead  = 180
+	estimatedAnswer = 560
 
 	// requestBurst is how much of the rate one call of Requests may use in advance.
 	requestBurst = 100 * time.Millisecond
@@ -113,9 +113,9 @@ const (
 	// compare with.
 	fewMembers = 16
 
-	// A probe is logged at its end, which is usualProbe ProbeIntervals after its first ping at most.
+	// A probe is logged at its end, which is normalProbe ProbeIntervals after its first ping at most.
 	// At the worst health score it is longestProbe.
-	usualProbe   = 2
+	normalProbe  = 2
 	longestProbe = 9
 
 	// caution keeps a healthy cluster without findings for days, although Judge runs every few

@@ -17,9 +17,9 @@ import (
 
 const (
 	// Follow asks its source after shortInterval while the node is alone or addresses wait for their first attempt.
-	// Otherwise it waits for usualPause and up to half of that again: with an attempt that is 30 s at most.
-	shortInterval = 2 * time.Second
-	usualPause    = 13 * time.Second
+	// Otherwise it waits for defaultInterval and up to half of that again: with an attempt that is 30 s at most.
+	shortInterval   = 2 * time.Second
+	defaultInterval = 13 * time.Second
 
 	// The pauses grow by their length with each crowd of host names, because each needs a look-up.
 	crowd = 32
@@ -161,7 +161,7 @@ func (f *follower) round(ctx context.Context) (interval time.Duration, err error
 	if err := f.joinAnswered(ctx, <-answered); err != nil {
 		return 0, err
 	}
-	interval = usualPause + rand.N(usualPause/2)
+	interval = defaultInterval + rand.N(defaultInterval/2)
 	if untried || f.list.NumMembers() <= 1 {
 		interval = shortInterval
 	}
@@ -245,7 +245,7 @@ func (f *follower) remember(isMember map[string]bool) {
 
 // due returns the addresses that are worth an attempt, those first that have waited longest.
 func (f *follower) due(isMember map[string]bool) []string {
-	const minGap = usualPause - shortInterval // a round may be quicker than the last
+	const minGap = defaultInterval - shortInterval // a round may be quicker than the last
 	due := slices.DeleteFunc(slices.Collect(maps.Keys(isMember)), func(address string) bool {
 		return isMember[address] || time.Since(f.known[address]) < minGap
 	})

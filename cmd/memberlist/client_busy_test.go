@@ -33,7 +33,7 @@ func TestBusyAgentIsToldFromAHungOne(t *testing.T) {
 				if exit != exitNoAgent || !strings.Contains(out, want) {
 					t.Errorf("%s: status %d, %q", line, exit, out)
 				}
-				if took := time.Since(began); took > usualTimeout+time.Second {
+				if took := time.Since(began); took > defaultTimeout+time.Second {
 					t.Errorf("%s took %v", line, took)
 				}
 			})

@@ -29,7 +29,7 @@ var debugParts = map[string]string{
 const maxExplained = 256
 
 var debugVerb = verb{
-	name: "debug", summary: "write what the agent knows into an archive for a bug report", timeout: usualTimeout,
+	name: "debug", summary: "write what the agent knows into an archive for a bug report", timeout: defaultTimeout,
 	help: `Writes settings, members, explanations, the probe log, the map, metrics and Go
 profiles into an archive. It has the names, addresses and tags of all members,
 but no keys, tokens, handlers, webhook addresses or payloads.`,

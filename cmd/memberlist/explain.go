@@ -11,7 +11,7 @@ import (
 )
 
 var explainVerb = verb{
-	name: "explain", summary: "say why a member is alive, suspect or failed", args: "MEMBER", least: 1, most: 1, timeout: usualTimeout,
+	name: "explain", summary: "say why a member is alive, suspect or failed", args: "MEMBER", least: 1, most: 1, timeout: defaultTimeout,
 	help: "Shows the evidence that the agent has about a member, and the faults on the map\nthat concern it. A step that was repeated has one line; -json has each of them.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, args []string) error {

@@ -13,7 +13,7 @@ import (
 )
 
 var queryVerb = verb{
-	name: "query", summary: "ask all members, or some, and print their answers", args: "NAME [PAYLOAD|-]", least: 1, most: 2, timeout: usualTimeout,
+	name: "query", summary: "ask all members, or some, and print their answers", args: "NAME [PAYLOAD|-]", least: 1, most: 2, timeout: defaultTimeout,
 	help: `Asks the members, whose handlers answer on their standard output. Every agent
 answers the query uptime by itself. The query ends when all have answered, or
 after -timeout. The exit status is 4 if an answer is missing or nobody was asked.`,

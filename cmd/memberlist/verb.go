@@ -29,8 +29,8 @@ type verb struct {
 
 type action func(c *client, args []string) error
 
-// usualTimeout is for verbs that the agent answers without waiting for other members.
-const usualTimeout = 5 * time.Second
+// defaultTimeout is for verbs that the agent answers without waiting for other members.
+const defaultTimeout = 5 * time.Second
 
 func (v verb) flags(c *client) (*flag.FlagSet, action) {
 	fs := new(flag.FlagSet)

@@ -18,7 +18,7 @@ import (
 )
 
 var watchVerb = verb{
-	name: "watch", summary: "follow the events of the cluster, or ping one member continuously", args: "[MEMBER]", most: 1, timeout: usualTimeout,
+	name: "watch", summary: "follow the events of the cluster, or ping one member continuously", args: "[MEMBER]", most: 1, timeout: defaultTimeout,
 	help: `Without a member, prints the events of the cluster as they happen.
 
 With a member, the agent pings it and shows how long it has been silent, and phi:

@@ -34,9 +34,9 @@ func RandomCase(seed uint64) *Case {
 	if c.Nodes >= 4 && rng.IntN(4) == 0 {
 		c.Clusters = 2
 	}
-	usual := rng.IntN(3) == 0 // the settings are those that most users have
+	useDefaults := rng.IntN(3) == 0 // the settings are those that most users have
 	pick := func(name string, values ...string) {
-		if v := values[rng.IntN(len(values))]; v != "" && (!usual || slices.Contains(harmlessSettings, name)) {
+		if v := values[rng.IntN(len(values))]; v != "" && (!useDefaults || slices.Contains(harmlessSettings, name)) {
 			c.Settings[name] = v
 		}
 	}

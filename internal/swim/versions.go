@@ -14,7 +14,7 @@ import (
 // with a wire.Credential is stored like a foreign tail; credentialOf reads it.
 //
 // Package wire has the flags 2 to 16, for credentials, so the byte is full. FlagChannel stays out of signedFlags and
-// usualVersions in package wire, because older members use their own values. Further flags go into the key Flags of
+// defaultVersions in package wire, because older members use their own values. Further flags go into the key Flags of
 // an alive message, which older members skip and do not pass on, so a member must send its record itself, as the channel does.
 // A further layer needs no flag: see wire.LayerChannel.
 const (

@@ -13,11 +13,11 @@ import (
 // The metadata ends with the message, so a short record travels only in packets. The other bits of form are zero.
 const (
 	formIPv6     = 1 // the address has 16 bytes
-	formPort     = 2 // the port follows; otherwise it is usualPort
-	formVersions = 4 // the version bytes follow; otherwise they are usualVersions
+	formPort     = 2 // the port follows; otherwise it is defaultPort
+	formVersions = 4 // the version bytes follow; otherwise they are defaultVersions
 
-	usualPort     = 7946
-	usualVersions = "\x01\x05\x02\x00\x00\x00\x60" // the default protocol version, no Delegate versions, wires and FlagShort
+	defaultPort     = 7946
+	defaultVersions = "\x01\x05\x02\x00\x00\x00\x60" // the default protocol version, no Delegate versions, wires and FlagShort
 
 	// FlagShort in the seventh version byte says that the member reads short records.
 	FlagShort = 64
@@ -27,7 +27,7 @@ const (
 // Credential, or if its name is longer than 255 bytes, AppendShort is Append.
 func (m Alive) AppendShort(dst []byte) []byte {
 	isIP := len(m.Addr) == net.IPv4len || len(m.Addr) == net.IPv6len
-	if len(m.Vsn) != len(usualVersions) || len(m.Node) > math.MaxUint8 || !isIP {
+	if len(m.Vsn) != len(defaultVersions) || len(m.Node) > math.MaxUint8 || !isIP {
 		return m.Append(dst)
 	}
 	form := len(dst) + 1
@@ -36,11 +36,11 @@ func (m Alive) AppendShort(dst []byte) []byte {
 	if len(m.Addr) == net.IPv6len {
 		dst[form] |= formIPv6
 	}
-	if m.Port != usualPort {
+	if m.Port != defaultPort {
 		dst[form] |= formPort
 		dst = binary.BigEndian.AppendUint16(dst, m.Port)
 	}
-	if string(m.Vsn) != usualVersions {
+	if string(m.Vsn) != defaultVersions {
 		dst[form] |= formVersions
 		dst = append(dst, m.Vsn...)
 	}
@@ -76,7 +76,7 @@ func (m *Alive) DecodeShort(b []byte) error {
 		portLen = 2
 	}
 	if form&formVersions != 0 {
-		vsnLen = len(usualVersions)
+		vsnLen = len(defaultVersions)
 	}
 	b = b[1:]
 	if len(b) < nameLen+addrLen+portLen+vsnLen {
@@ -86,7 +86,7 @@ func (m *Alive) DecodeShort(b []byte) error {
 		field, b = b[:size:size], b[size:]
 		return field
 	}
-	*m = Alive{Incarnation: uint32(incarnation), Port: usualPort, Vsn: Bytes(usualVersions)}
+	*m = Alive{Incarnation: uint32(incarnation), Port: defaultPort, Vsn: Bytes(defaultVersions)}
 	m.Node = cut(nameLen)
 	m.Addr = cut(addrLen)
 	if portLen > 0 {

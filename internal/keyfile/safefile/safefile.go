@@ -88,21 +88,21 @@ func isRandomText(s string) bool {
 // write it at the same time, so a writer that finds the usual name taken uses a random one.
 func createBeside(path string, mode os.FileMode) (*os.File, error) {
 	const onlyNew = os.O_WRONLY | os.O_CREATE | os.O_EXCL
-	usual := path + temporarySuffix
-	f, err := os.OpenFile(usual, onlyNew, mode)
+	defaultName := path + temporarySuffix
+	f, err := os.OpenFile(defaultName, onlyNew, mode)
 	if !errors.Is(err, os.ErrExist) {
 		return f, err
 	}
-	if taken, statErr := os.Lstat(usual); statErr == nil {
+	if taken, statErr := os.Lstat(defaultName); statErr == nil {
 		isLeftover := taken.IsDir() || time.Since(taken.ModTime()) > leftoverAge
 		if isLeftover {
-			removeErr := os.Remove(usual)
+			removeErr := os.Remove(defaultName)
 			if removeErr != nil && taken.IsDir() { // somebody's files are in it
 				return nil, err
 			}
 		}
 	}
-	return os.OpenFile(usual+"."+rand.Text(), onlyNew, mode)
+	return os.OpenFile(defaultName+"."+rand.Text(), onlyNew, mode)
 }
 
 // overwrite covers the old text in one write, with line ends behind a shorter text. So the file is never empty.

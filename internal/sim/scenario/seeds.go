@@ -22,8 +22,8 @@ const maxFailures = 3
 // SeedsFor returns the seeds that the flags of a test ask for. If minutes is positive, the
 // seeds count up from seed until that time has passed. Otherwise there is only seed, or the
 // seeds 1 to usual if seed is 0. If runs is positive, it replaces the limit on the number of seeds.
-func SeedsFor(seed uint64, minutes float64, runs, usual uint64) *Seeds {
-	s := &Seeds{First: max(seed, 1), Most: usual}
+func SeedsFor(seed uint64, minutes float64, runs, defaultRuns uint64) *Seeds {
+	s := &Seeds{First: max(seed, 1), Most: defaultRuns}
 	switch {
 	case minutes > 0:
 		s.Most = 0

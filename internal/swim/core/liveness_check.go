@@ -21,7 +21,7 @@ type livenessCheck struct {
 func (l *livenessCheck) start(c *Core, now time.Time, m *member, owner pingOwner, crashed bool) {
 	*l = livenessCheck{member: m, began: now, timeout: c.ackTimeout(m)}
 	if crashed {
-		l.timeout = c.usualAckTimeout(m)
+		l.timeout = c.baseAckTimeout(m)
 	}
 	l.timeout = max(l.timeout, c.slowestAck(m))
 	c.begin(&l.ping, owner)

@@ -20,11 +20,11 @@ func (c *Core) roundTripOf(m *member) table.RoundTrip {
 // the round trips of all members count. The time grows with this node's health score
 // (Lifeguard, LHA-Probe). Only in an overload is it longer than ProbeTimeout: see package health.
 func (c *Core) ackTimeout(m *member) time.Duration {
-	return max(c.usualAckTimeout(m), c.health.BackOff())
+	return max(c.baseAckTimeout(m), c.health.BackOff())
 }
 
-// usualAckTimeout is ackTimeout without the time for an overload. It applies after a wire has broken, which no overload explains.
-func (c *Core) usualAckTimeout(m *member) time.Duration {
+// baseAckTimeout is ackTimeout without the time for an overload. It applies after a wire has broken, which no overload explains.
+func (c *Core) baseAckTimeout(m *member) time.Duration {
 	longest := c.p.ProbeTimeout
 	rtt := c.roundTripOf(m)
 	if !c.p.Has(swim.MechAdaptiveTimeout) || rtt.Mean == 0 {

@@ -58,8 +58,8 @@ type suspicion struct {
 
 // newSuspicion returns a suspicion in a list of n members, of which live are alive or suspect.
 func newSuspicion(p *swim.Params, now time.Time, accuser string, n, live int) *suspicion {
-	_, usual, longest := p.SuspicionTimes(n)
-	sp := &suspicion{start: now, accuser: accuser, min: usual, max: longest, remindAt: now.Add(usual)}
+	_, shortest, longest := p.SuspicionTimes(n)
+	sp := &suspicion{start: now, accuser: accuser, min: shortest, max: longest, remindAt: now.Add(shortest)}
 	if p.CanConfirm(live) {
 		sp.k, sp.min, sp.extra, sp.capped = p.Confirmations(n)
 	}

@@ -40,7 +40,7 @@ func NewSharedMembers(now time.Time, members []*swim.Record, mark *Local) *Share
 		cr.intact = append(cr.intact, *m)
 	}
 	cr.table.byRank()
-	cr.table.Symbols(usualSymbols)
+	cr.table.Symbols(defaultSymbols)
 	cr.numbers = make([]uint32, len(members)+1)
 	return cr
 }

@@ -38,11 +38,11 @@ func hashBytes(h uint64, b []byte) uint64 {
 }
 
 // A table of keepSketchFrom members or more keeps the symbols that were asked for, and updates them with each
-// change. It rounds their number up to 1, usualSymbols or wire.MaxSymbols, so that it seldom reads all members. A
+// change. It rounds their number up to 1, defaultSymbols or wire.MaxSymbols, so that it seldom reads all members. A
 // smaller table keeps only the first symbol, and makes the others anew each time, in 50 µs at most.
 const (
 	keepSketchFrom = 256
-	usualSymbols   = 256
+	defaultSymbols = 256
 )
 
 // Symbols returns the first n symbols of the view. They are valid until the table changes.
@@ -55,8 +55,8 @@ func (t *Table) Symbols(n int) sketch.Sketch {
 		t.KeepSymbols(1)
 	case t.Len() < keepSketchFrom:
 		return t.newSketch(n)
-	case n <= usualSymbols:
-		t.KeepSymbols(usualSymbols)
+	case n <= defaultSymbols:
+		t.KeepSymbols(defaultSymbols)
 	default:
 		t.KeepSymbols(wire.MaxSymbols)
 	}
@@ -78,8 +78,8 @@ func (t *Table) newSketch(n int) sketch.Sketch {
 
 // TrimSketch frees the symbols that only a large difference needs.
 func (t *Table) TrimSketch() {
-	if len(t.sketch) > usualSymbols {
-		t.sketch = slices.Clone(t.sketch[:usualSymbols])
+	if len(t.sketch) > defaultSymbols {
+		t.sketch = slices.Clone(t.sketch[:defaultSymbols])
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 )
 
 func (o *Options) addresses(c *memberlist.Config) (err error) {
-	usualPort := c.BindPort
+	defaultPort := c.BindPort
 	if o.bind != "" {
 		c.BindAddr, c.BindPort, err = splitAddress(o.bind, c.BindAddr, c.BindPort)
 		if err != nil {
@@ -32,10 +32,10 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 	}
 	c.AdvertisePort = c.BindPort
 	if !o.serf.invokedAsSerf {
-		usualPort = c.BindPort
+		defaultPort = c.BindPort
 	}
 	if o.advertise != "" {
-		c.AdvertiseAddr, c.AdvertisePort, err = splitAddress(o.advertise, "", usualPort)
+		c.AdvertiseAddr, c.AdvertisePort, err = splitAddress(o.advertise, "", defaultPort)
 		if err != nil {
 			return fmt.Errorf("-advertise %q: %w", o.advertise, err)
 		}

@@ -27,7 +27,7 @@ type serfOptions struct {
 
 func (o *serfOptions) addFlags(fs *flag.FlagSet) {
 	c := &o.conf
-	usual := serf.DefaultConfig()
+	defaults := serf.DefaultConfig()
 	fs.StringVar(&c.SnapshotPath, "snapshot", "", "keep members and clocks in this `file`, and find the cluster with it after a restart")
 	fs.BoolVar(&c.RejoinAfterLeave, "rejoin", false, "join the members of -snapshot even after a leave")
 	fs.StringVar(&o.tagsFile, "tags-file", "", "keep the tags in this `file`, so that changes survive a restart")
@@ -39,12 +39,12 @@ func (o *serfOptions) addFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&o.leaveOnTerm, "leave-on-terminate", true, "leave on SIGTERM; with false, exit at once with status 1")
 	fs.BoolVar(&o.skipLeaveOnInt, "skip-leave-on-interrupt", false, "do not leave on SIGINT, but exit at once with status 1")
 	option.Number(fs, &o.protocol, "protocol", serf.ProtocolVersionMax, int(serf.ProtocolVersionMin), serf.ProtocolVersionMax, "`version` of Serf's protocol")
-	option.Time(fs, &c.ReconnectInterval, "reconnect-interval", usual.ReconnectInterval, 0, option.Ever, "`time` between two attempts to reach a failed member")
-	option.Time(fs, &c.ReconnectTimeout, "reconnect-timeout", usual.ReconnectTimeout, 0, option.Ever, "`time` after which a failed member is forgotten")
-	option.Time(fs, &c.TombstoneTimeout, "tombstone-timeout", usual.TombstoneTimeout, 0, option.Ever, "`time` after which a member that has left is forgotten")
-	option.Number(fs, &c.UserEventSizeLimit, "user-event-size-limit", usual.UserEventSizeLimit, 1, serf.UserEventSizeLimit, "`bytes` that an event may take")
-	option.Number(fs, &c.QuerySizeLimit, "query-size-limit", usual.QuerySizeLimit, 1, option.Any, "`bytes` that a query may take")
-	option.Number(fs, &c.QueryResponseSizeLimit, "query-response-size-limit", usual.QueryResponseSizeLimit, 1, option.Any, "`bytes` that an answer may take")
+	option.Time(fs, &c.ReconnectInterval, "reconnect-interval", defaults.ReconnectInterval, 0, option.Ever, "`time` between two attempts to reach a failed member")
+	option.Time(fs, &c.ReconnectTimeout, "reconnect-timeout", defaults.ReconnectTimeout, 0, option.Ever, "`time` after which a failed member is forgotten")
+	option.Time(fs, &c.TombstoneTimeout, "tombstone-timeout", defaults.TombstoneTimeout, 0, option.Ever, "`time` after which a member that has left is forgotten")
+	option.Number(fs, &c.UserEventSizeLimit, "user-event-size-limit", defaults.UserEventSizeLimit, 1, serf.UserEventSizeLimit, "`bytes` that an event may take")
+	option.Number(fs, &c.QuerySizeLimit, "query-size-limit", defaults.QuerySizeLimit, 1, option.Any, "`bytes` that a query may take")
+	option.Number(fs, &c.QueryResponseSizeLimit, "query-response-size-limit", defaults.QueryResponseSizeLimit, 1, option.Any, "`bytes` that an answer may take")
 	fs.BoolVar(&o.noCompression, "disable-compression", false, "send all messages uncompressed")
 	fs.BoolVar(&o.compression, "enable-compression", true, "false is the same as -disable-compression")
 	fs.BoolVar(&c.DisableCoordinates, "disable-coordinates", false, "keep no network coordinates")

@@ -15,7 +15,7 @@ func (r *Runner) Backlog() (events int, stalled time.Duration) {
 	}
 	for _, q := range slices.DeleteFunc(queues, func(q *queue) bool { return q == nil }) {
 		q.mu.Lock()
-		if n := len(q.urgent) + len(q.usual); n > 0 {
+		if n := len(q.urgent) + len(q.normal); n > 0 {
 			events += n
 			stalled = max(stalled, time.Since(q.movedAt))
 		}

@@ -29,7 +29,7 @@ type queue struct {
 	mu          sync.Mutex
 	changed     sync.Cond
 	urgent      []*Event // with alertsFirst: the alerts, each behind the earlier events about its subject
-	usual       []*Event
+	normal      []*Event
 	nonMessages int // waiting events other than user events and queries
 	closed      bool
 	movedAt     time.Time // when an event was last taken, or came into the empty queue
@@ -53,29 +53,29 @@ func (q *queue) close() {
 func (q *queue) push(e *Event) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.urgent)+len(q.usual) == 0 {
+	if len(q.urgent)+len(q.normal) == 0 {
 		q.movedAt = time.Now()
 	}
 	size := q.size
 	if q.alertsFirst && !e.isMessage() {
 		size = maxSerfQueue
 	}
-	if len(q.urgent)+len(q.usual) >= size {
+	if len(q.urgent)+len(q.normal) >= size {
 		q.countDrop()
 		if e.isMessage() && q.nonMessages > 0 {
 			return
 		}
-		q.shift(&q.usual, &q.urgent)
+		q.shift(&q.normal, &q.urgent)
 	}
 	q.countNonMessage(e, 1)
-	q.usual = append(q.usual, e)
+	q.normal = append(q.normal, e)
 	if q.alertsFirst && e.beginsAlert() {
-		for _, waiting := range q.usual {
+		for _, waiting := range q.normal {
 			if e.sharesSubject(waiting) {
 				q.urgent = append(q.urgent, waiting)
 			}
 		}
-		q.usual = slices.DeleteFunc(q.usual, e.sharesSubject)
+		q.normal = slices.DeleteFunc(q.normal, e.sharesSubject)
 	}
 	q.changed.Signal()
 }
@@ -98,7 +98,7 @@ func (q *queue) next() *Event {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for {
-		if e := q.shift(&q.urgent, &q.usual); e != nil || q.closed {
+		if e := q.shift(&q.urgent, &q.normal); e != nil || q.closed {
 			q.movedAt = time.Now()
 			return e
 		}

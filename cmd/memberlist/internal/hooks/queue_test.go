@@ -96,7 +96,7 @@ func TestOrderAndLossesOfAQueue(t *testing.T) {
 			}
 		}
 		var out []string
-		for _, e := range slices.Concat(q.urgent, q.usual) {
+		for _, e := range slices.Concat(q.urgent, q.normal) {
 			out = append(out, e.Kind+":"+e.Name)
 		}
 		if strings.Join(out, " ") != tt.out {
