@@ -12,7 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-var adviseVerb = verb{
+var adviseSubcommand = subcommand{
 	name: "advise", summary: "tune failure detection for a target time",
 	help: `Says how soon a silent host is reported, in nine cases of ten, and how long a
 process may pause without being reported. With -detect it finds the

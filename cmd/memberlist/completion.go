@@ -39,8 +39,8 @@ complete -c memberlist -f -a '(__memberlist)'
 `,
 }
 
-func completionVerb() verb {
-	return verb{
+func completionSubcommand() subcommand {
+	return subcommand{
 		name: "completion", summary: "print the completion script for bash, zsh or fish", args: "bash|zsh|fish", least: 1, most: math.MaxInt, noJSON: true,
 		help: `Prints a script that completes subcommands, flags and the names of members.
 
@@ -74,9 +74,9 @@ func complete(c *client, args []string) error {
 // candidates returns what may follow the words before the one that is being typed.
 func candidates(before []string, typed string, std streams) (words []string) {
 	if len(before) == 0 || before[0] == "help" {
-		return verbNames()
+		return subcommandNames()
 	}
-	v, err := findVerb(before[0])
+	v, err := findSubcommand(before[0])
 	if v.name == "completion" {
 		return slices.Sorted(maps.Keys(completionScripts))
 	} else if err != nil {

@@ -28,7 +28,7 @@ var debugParts = map[string]string{
 // maxExplained is how many members an archive explains. It takes those whose state has changed last.
 const maxExplained = 256
 
-var debugVerb = verb{
+var debugSubcommand = subcommand{
 	name: "debug", summary: "write what the agent knows into an archive for a bug report", timeout: defaultTimeout,
 	help: `Writes settings, members, explanations, the probe log, the map, metrics and Go
 profiles into an archive. It has the names, addresses and tags of all members,

@@ -34,7 +34,7 @@ type demoOptions struct {
 	startChild func(seed string, logs io.Writer) (kill func(), err error)
 }
 
-var demoVerb = verb{
+var demoSubcommand = subcommand{
 	name: "demo", summary: "run a real cluster on loopback and watch it work", noJSON: true,
 	help: `Runs 8 members on loopback sockets in this process. They find each other
 through one seed, exchange an event, new tags and a query, and one leaves.

@@ -10,7 +10,7 @@ import (
 func TestDemoPauseSetsTheTimeOfEvery(t *testing.T) {
 	for _, value := range []string{"0s", "3s", "2h", "-1s"} {
 		fs := new(flag.FlagSet)
-		demoVerb.define(fs)
+		demoSubcommand.define(fs)
 		if _, err := option.Parse(fs, []string{"-pause", value}); err != nil {
 			t.Error(err)
 		} else if got := fs.Lookup("every").Value.String(); got != value {

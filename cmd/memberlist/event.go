@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/httpapi"
 )
 
-var eventVerb = verb{
+var eventSubcommand = subcommand{
 	name: "event", summary: "send an event to all members", args: "NAME [PAYLOAD|-]", least: 1, most: 2, timeout: defaultTimeout,
 	help: "Sends an event to all members, whose handlers then run. Name and payload have\nabout 480 bytes at most. With - the payload is read from standard input.",
 	define: func(*flag.FlagSet) action {

@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-var explainVerb = verb{
+var explainSubcommand = subcommand{
 	name: "explain", summary: "say why a member is alive, suspect or failed", args: "MEMBER", least: 1, most: 1, timeout: defaultTimeout,
 	help: "Shows the evidence that the agent has about a member, and the faults on the map\nthat concern it. A step that was repeated has one line; -json has each of them.",
 	define: func(*flag.FlagSet) action {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestHelpShowsEachFlagOnce(t *testing.T) {
-	for _, v := range verbs() {
+	for _, v := range subcommands() {
 		_, out, _ := runCaptured("help", v.name)
 		fs, _ := v.flags(new(client))
 		for _, name := range option.Names(fs) {

@@ -15,7 +15,7 @@ import (
 	"github.com/swimguard/memberlist/internal/keyfile"
 )
 
-var identityVerb = verb{
+var identitySubcommand = subcommand{
 	name: "identity", summary: "print the public key of a member or an authority", args: "FILE", least: 1, most: 1,
 	help: `Prints the public key for the private key in FILE, and makes that file if it is missing.
 The file is for the -identity of an agent, or for the -private-key of memberlist authority.`,
@@ -30,7 +30,7 @@ The file is for the -identity of an agent, or for the -private-key of memberlist
 	},
 }
 
-var authorityVerb = verb{
+var authoritySubcommand = subcommand{
 	name: "authority", summary: "sign the certificate of a member", args: "-private-key FILE NAME PUBLIC_KEY", least: 2, most: 2,
 	help: `Prints the -certificate for the member NAME. PUBLIC_KEY is what memberlist identity prints
 on that member. If two keys have a certificate for one name, the one that expires later wins.`,

@@ -16,7 +16,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-var infoVerb = verb{
+var infoSubcommand = subcommand{
 	name: "info", summary: "show the agent's health and load, and settings that differ", timeout: defaultTimeout,
 	help:   "Shows the agent's problems with their remedies, its load, and suspect and failed members.\nIt also compares the member list and the settings with other members, and names those\nthat differ.",
 	define: func(*flag.FlagSet) action { return runInfo },

@@ -19,7 +19,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-var keysVerb = verb{
+var keysSubcommand = subcommand{
 	name: "keys", summary: "list or rotate the encryption keys of all members", args: "[list | install KEY | use KEY | remove KEY]",
 	most: math.MaxInt, timeout: 2 * time.Minute, // the general error about too many arguments would print a key
 	help: `Pings all members under each key, and prints who has which and the next safe step.
@@ -102,7 +102,7 @@ func (c *client) printKeys(all agent.Keys) {
 	}
 }
 
-var keygenVerb = verb{
+var keygenSubcommand = subcommand{
 	name: "keygen", summary: "print a new encryption key",
 	help: "Prints a random key of 32 bytes in base64, for the -key-file of the agents.\nKeep the file private: (umask 077; memberlist keygen > keys)",
 	define: func(*flag.FlagSet) action {

@@ -37,12 +37,12 @@ type streams struct {
 	transport http.RoundTripper // to the agent; nil: the network
 }
 
-// verbs is a function because help and completion list the verbs.
-func verbs() []verb {
-	return []verb{
-		demoVerb, agentVerb, membersVerb, rttVerb, mapVerb, explainVerb, watchVerb, infoVerb, viewVerb,
-		eventVerb, queryVerb, tagsVerb, joinVerb, leaveVerb, reloadVerb, forgetVerb, keysVerb, keygenVerb, identityVerb, authorityVerb,
-		debugVerb, adviseVerb, simulateVerb, completionVerb(), versionVerb,
+// subcommands is a function because help and completion list the verbs.
+func subcommands() []subcommand {
+	return []subcommand{
+		demoSubcommand, agentSubcommand, membersSubcommand, rttSubcommand, mapSubcommand, explainSubcommand, watchSubcommand, infoSubcommand, viewSubcommand,
+		eventSubcommand, querySubcommand, tagsSubcommand, joinSubcommand, leaveSubcommand, reloadSubcommand, forgetSubcommand, keysSubcommand, keygenSubcommand, identitySubcommand, authoritySubcommand,
+		debugSubcommand, adviseSubcommand, simulateSubcommand, completionSubcommand(), versionSubcommand,
 		{name: "help", summary: "explain a subcommand: memberlist help SUBCOMMAND", args: "[SUBCOMMAND]", help: "Lists the subcommands, or explains one.", most: math.MaxInt, noJSON: true,
 			define: func(*flag.FlagSet) action { return help }},
 	}
@@ -67,7 +67,7 @@ func run(args []string, std streams) int {
 		usage(std.err)
 		return exitUsage
 	}
-	v, err := findVerb(args[0])
+	v, err := findSubcommand(args[0])
 	if err != nil {
 		return report("", err, std)
 	}
@@ -79,24 +79,24 @@ func run(args []string, std streams) int {
 	return report(v.name, cmp.Or(err, out.err), std)
 }
 
-var verbAliases = map[string]string{
+var subcommandAliases = map[string]string{
 	"-h": "help", "-help": "help", "--help": "help", "-version": "version", "--version": "version", "force-leave": "forget",
 }
 
-// verbsMeant has words of other tools, for which the nearest spelling would be a wrong hint.
-var verbsMeant = map[string]string{"status": "info", "list": "members", "ping": "rtt", "monitor": "watch", "start": "agent", "stop": "leave"}
+// subcommandsMeant has words of other tools, for which the nearest spelling would be a wrong hint.
+var subcommandsMeant = map[string]string{"status": "info", "list": "members", "ping": "rtt", "monitor": "watch", "start": "agent", "stop": "leave"}
 
-func findVerb(name string) (verb, error) {
-	if i := slices.Index(verbNames(), cmp.Or(verbAliases[name], name)); i >= 0 {
-		return verbs()[i], nil
+func findSubcommand(name string) (subcommand, error) {
+	if i := slices.Index(subcommandNames(), cmp.Or(subcommandAliases[name], name)); i >= 0 {
+		return subcommands()[i], nil
 	} else if strings.HasPrefix(name, "-") {
-		return verb{}, usagef("unknown subcommand %q; flags go after the subcommand", name)
+		return subcommand{}, usagef("unknown subcommand %q; flags go after the subcommand", name)
 	}
-	return verb{}, usagef("unknown subcommand %q%s", name, display.Hint("%q", cmp.Or(verbsMeant[name], name), verbNames()))
+	return subcommand{}, usagef("unknown subcommand %q%s", name, display.Hint("%q", cmp.Or(subcommandsMeant[name], name), subcommandNames()))
 }
 
-func verbNames() (names []string) {
-	for _, v := range verbs() {
+func subcommandNames() (names []string) {
+	for _, v := range subcommands() {
 		names = append(names, v.name)
 	}
 	return names
@@ -104,7 +104,7 @@ func verbNames() (names []string) {
 
 func usage(w io.Writer) {
 	fmt.Fprint(w, "Usage: memberlist SUBCOMMAND [flags]\n\n")
-	for _, v := range verbs() {
+	for _, v := range subcommands() {
 		fmt.Fprintf(w, "  %-11s %s\n", v.name, v.summary)
 	}
 	fmt.Fprint(w, "\nStart with: memberlist demo\n")
@@ -115,7 +115,7 @@ func help(c *client, args []string) error {
 		usage(c.out)
 		return nil
 	}
-	v, err := findVerb(args[0])
+	v, err := findSubcommand(args[0])
 	if err == nil {
 		v.usage(c.out)
 	}

@@ -21,7 +21,7 @@ const maxColumns = 48
 // fittingMembers is how many members get rows without -by, if their groups say little.
 const fittingMembers = 16
 
-var mapVerb = verb{
+var mapSubcommand = subcommand{
 	name: "map", summary: "show latency or loss between all groups, and name what is broken", timeout: 10 * time.Second,
 	help: `Shows what the probes of all members have measured: a row for each source and
 a column for each target. The exit status is 4 if a fault is found. The agent

@@ -27,7 +27,7 @@ var memberOrders = map[string]func(a, b status.Member) int{
 	"since": func(a, b status.Member) int { return b.Since.Compare(a.Since) },
 }
 
-var membersVerb = verb{
+var membersSubcommand = subcommand{
 	name: "members", summary: "list the members with state, round trip, loss and tags", timeout: defaultTimeout,
 	help:         "Lists the members, also those that have failed or left in the last 24 hours.\nRTT and LOSS come from the agent's own last probes of each member.",
 	extraArgHint: "; filter with -name, -state or -tag",

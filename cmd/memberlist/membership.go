@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
 )
 
-var joinVerb = verb{
+var joinSubcommand = subcommand{
 	name: "join", summary: "make the agent join a cluster", args: "ADDRESS...", least: 1, most: math.MaxInt, timeout: time.Minute,
 	help: "Makes the agent join the members at host[:port]. It fails if none answers; the\nagent then goes on trying in the background.",
 	define: func(*flag.FlagSet) action {
@@ -18,7 +18,7 @@ var joinVerb = verb{
 	},
 }
 
-var leaveVerb = verb{
+var leaveSubcommand = subcommand{
 	name: "leave", summary: "make the agent leave the cluster and exit", timeout: time.Minute,
 	help: "Makes the agent leave the cluster and exit, as SIGTERM does.",
 	define: func(*flag.FlagSet) action {
@@ -26,7 +26,7 @@ var leaveVerb = verb{
 	},
 }
 
-var forgetVerb = verb{
+var forgetSubcommand = subcommand{
 	name: "forget", summary: "remove a failed member (also: force-leave)", args: "MEMBER", least: 1, most: 1, timeout: time.Minute,
 	help: `Tells all members that a failed member has left. They stop reconnecting to it and
 reporting it. It may join again. The exit status is 4 if it still runs.
@@ -43,7 +43,7 @@ An agent with -plain tells nobody, so repeat the command on each of them.`,
 	},
 }
 
-var reloadVerb = verb{
+var reloadSubcommand = subcommand{
 	name: "reload", summary: "reload the agent's configuration", timeout: time.Minute,
 	help: "Does what SIGHUP does, and waits for the result. It names the changed settings that\nneed a restart. If the settings are wrong, nothing changes, and the exit status is 1.",
 	define: func(*flag.FlagSet) action {

@@ -12,7 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-var queryVerb = verb{
+var querySubcommand = subcommand{
 	name: "query", summary: "ask all members, or some, and print their answers", args: "NAME [PAYLOAD|-]", least: 1, most: 2, timeout: defaultTimeout,
 	help: `Asks the members, whose handlers answer on their standard output. Every agent
 answers the query uptime by itself. The query ends when all have answered, or

@@ -16,7 +16,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-var rttVerb = verb{
+var rttSubcommand = subcommand{
 	name: "rtt", summary: "measure the round-trip time between any two members", args: "[[FROM] TO]", most: 2,
 	timeout: 15 * time.Second, // lost pings take up to four times ProbeTimeout, which is 3 s in the profile wan
 	help: `Asks FROM to ping TO now, and shows what their own probes have measured before.

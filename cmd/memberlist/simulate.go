@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-var simulateVerb = verb{
+var simulateSubcommand = subcommand{
 	name: "simulate", summary: "try settings and faults on a cluster in virtual time",
 	help: `Runs the real protocol on a virtual network. All faults begin together. The same
 flags give the same result. The exit status is 4 if a healthy member was

@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 )
 
-var tagsVerb = verb{
+var tagsSubcommand = subcommand{
 	name: "tags", summary: "show or change the agent's tags", timeout: time.Minute,
 	help:         "Changes the agent's tags and prints them. A change stays until the configuration\nchanges that tag. Without -tags-file, a restart undoes it too.",
 	extraArgHint: "; use -set KEY=VALUE or -delete KEY",

@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/version"
 )
 
-var versionVerb = verb{
+var versionSubcommand = subcommand{
 	name: "version", summary: "print version information", help: "Prints the versions of this program, of Go and of the protocol.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, _ []string) error {

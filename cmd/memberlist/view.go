@@ -15,7 +15,7 @@ import (
 	"github.com/swimguard/memberlist/status/viewstatus"
 )
 
-var viewVerb = verb{
+var viewSubcommand = subcommand{
 	name: "view", summary: "show the agreed view, leader and voters of a program's group", args: "[owner KEY | found]",
 	most: 2, timeout: 30 * time.Second, // found waits for other members
 	help: `Shows what a member knows about its group of the module view. An agent runs no group,

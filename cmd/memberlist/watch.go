@@ -17,7 +17,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-var watchVerb = verb{
+var watchSubcommand = subcommand{
 	name: "watch", summary: "follow the events of the cluster, or ping one member continuously", args: "[MEMBER]", most: 1, timeout: defaultTimeout,
 	help: `Without a member, prints the events of the cluster as they happen.
 

@@ -67,7 +67,7 @@ func (c *Core) lossRound(now time.Time) {
 	}
 	for _, a := range c.loss.Run(now) {
 		m := c.table.Named(a.Report.Node)
-		switch a.Verb {
+		switch a.Kind {
 		case loss.Ping:
 			c.sendTo(m, c.appendReport(wire.Ping{SeqNo: a.Seq, Bare: true}, m, a.Report))
 		case loss.PingIndirectly:

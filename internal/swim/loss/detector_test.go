@@ -17,7 +17,7 @@ type node struct {
 	Detector
 	now    time.Time
 	answer func(Action) bool
-	done   map[Verb]int
+	done   map[ActionKind]int
 }
 
 func newNode(members int) *node {
@@ -28,8 +28,8 @@ func newNode(members int) *node {
 	}
 	others := func(_ time.Time, m *table.Member) bool { return m.Name() != p.Name }
 	return &node{
-		Detector: New(&p, all, rand.New(rand.NewPCG(1, 2)), others), now: start, done: map[Verb]int{},
-		answer: func(a Action) bool { return a.Verb != PingOverStream && a.Seq%6 == 0 },
+		Detector: New(&p, all, rand.New(rand.NewPCG(1, 2)), others), now: start, done: map[ActionKind]int{},
+		answer: func(a Action) bool { return a.Kind != PingOverStream && a.Seq%6 == 0 },
 	}
 }
 
@@ -48,10 +48,10 @@ func (n *node) run(d time.Duration) {
 	for next := n.Next(); !next.IsZero() && !next.After(end); next = n.Next() {
 		n.now = next
 		for _, a := range n.Run(n.now) {
-			n.done[a.Verb]++
+			n.done[a.Kind]++
 			switch {
-			case a.Verb > PingOverStream:
-			case a.Verb == PingOverStream:
+			case a.Kind > PingOverStream:
+			case a.Kind == PingOverStream:
 				n.Dialed(n.now, a.Seq, n.answer(a))
 			case n.answer(a):
 				n.Acked(n.now, a.Seq)
@@ -209,9 +209,9 @@ func TestOneInFourIsHiddenAndTheFirstNamesWin(t *testing.T) {
 
 func TestRecovery(t *testing.T) {
 	for name, repair := range map[string]func(n *node){
-		"packets":     func(n *node) { n.answer = func(a Action) bool { return a.Verb == Ping } },
-		"streams":     func(n *node) { n.answer = func(a Action) bool { return a.Verb == PingOverStream } },
-		"other links": func(n *node) { n.answer = func(a Action) bool { return a.Verb == PingIndirectly } },
+		"packets":     func(n *node) { n.answer = func(a Action) bool { return a.Kind == Ping } },
+		"streams":     func(n *node) { n.answer = func(a Action) bool { return a.Kind == PingOverStream } },
+		"other links": func(n *node) { n.answer = func(a Action) bool { return a.Kind == PingIndirectly } },
 		"a report":    func(n *node) { n.report("m01", 0) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -346,7 +346,7 @@ func (n *node) announce(name string, edit func(*swim.Record)) {
 func TestLossAtTheOldAddressDoesNotCount(t *testing.T) {
 	for name, tt := range map[string]struct {
 		after time.Duration
-		want  Verb
+		want  ActionKind
 	}{"held": {time.Second, Release}, "hidden": {5 * time.Second, Show}} {
 		n := newNode(8)
 		m := n.table.Named("m01")
@@ -399,7 +399,7 @@ func TestDisprovedReportEndsTheHold(t *testing.T) {
 
 func TestBrokenLinkIsMeasuredOnceAMinute(t *testing.T) {
 	n := newNode(8)
-	n.answer = func(a Action) bool { return a.Verb == PingIndirectly }
+	n.answer = func(a Action) bool { return a.Kind == PingIndirectly }
 	const seconds = 600
 	for range seconds / 5 {
 		n.probe(LaterPing, "m01")
@@ -446,7 +446,7 @@ func TestStreamThatIsNotDialedEndsTheMeasurements(t *testing.T) {
 	n := newNode(8)
 	answer := n.answer
 	n.answer = func(a Action) bool {
-		if a.Verb == PingOverStream {
+		if a.Kind == PingOverStream {
 			n.NotDialed(n.now, a.Seq)
 		}
 		return answer(a)

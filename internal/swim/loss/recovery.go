@@ -119,7 +119,7 @@ func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Act
 func (d *Detector) show(now time.Time, s *subject) []Action {
 	well := d.wellReport(s)
 	*s = subject{report: s.report, addr: s.addr, due: now.Add(d.interval()), shownAt: now}
-	return []Action{{Verb: SendReport, Report: well}, {Verb: Show, Report: well}}
+	return []Action{{Kind: SendReport, Report: well}, {Kind: Show, Report: well}}
 }
 
 // planAttempt ends the check of a hidden member, and plans the next attempt of a recovery.
@@ -131,16 +131,16 @@ func (d *Detector) planAttempt(now time.Time, s *subject) {
 // pingForRecovery sends the next ping of a recovery.
 func (d *Detector) pingForRecovery(now time.Time, s *subject, m *table.Member) []Action {
 	c := s.check
-	next := Action{Verb: Ping, Report: s.report, Seq: c.nextSeq()}
+	next := Action{Kind: Ping, Report: s.report, Seq: c.nextSeq()}
 	isIndirectAttempt := s.attempts%streamAttempts == streamAttempts/2
 	if c.kind == streamRecovery {
-		next.Verb = PingOverStream
+		next.Kind = PingOverStream
 		next.Deadline = now.Add(c.wait)
 	} else if isIndirectAttempt {
 		next.Via = d.chooseIndirectPeer(now, c, m)
 	}
 	if next.Via != "" {
-		next.Verb = PingIndirectly
+		next.Kind = PingIndirectly
 	}
 	c.pings = append(c.pings, ping{sent: now, via: next.Via})
 	s.due = now.Add(c.recoveryPingGap(now, d.recoveryUnit()))
@@ -155,7 +155,7 @@ func (d *Detector) wellReport(s *subject) wire.LossReport {
 // sends the old report, which a member with some loss could fail to disprove. So this node repeats the recovery instead.
 func (d *Detector) correctReports(now time.Time, s *subject) (actions []Action) {
 	if s.reportedAgain {
-		actions = append(actions, Action{Verb: SendReport, Report: d.wellReport(s)})
+		actions = append(actions, Action{Kind: SendReport, Report: d.wellReport(s)})
 	}
 	s.reportedAgain = false
 	s.due = now.Add(d.interval())

@@ -11,19 +11,19 @@ import (
 
 // Action is what the core must do about the member Report.Node, which is in the table.
 type Action struct {
-	Verb     Verb
+	Kind     ActionKind
 	Report   wire.LossReport
 	Seq      uint32    // of a ping
 	Via      string    // the member that PingIndirectly asks
 	Deadline time.Time // of PingOverStream
 }
 
-// Verb says what an Action does.
-type Verb uint8
+// ActionKind says what an Action does.
+type ActionKind uint8
 
 // The verbs.
 const (
-	Ping Verb = iota // with the report, if that has a Percent
+	Ping ActionKind = iota // with the report, if that has a Percent
 	PingIndirectly
 	PingOverStream
 	SendReport // the report to several members
@@ -77,7 +77,7 @@ func (d *Detector) showExcess(actions []Action) []Action {
 	for _, s := range hidden {
 		if !d.hasRoomFor(s.report.Node) {
 			d.Forget(s.report.Node)
-			actions = append(actions, Action{Verb: Show, Report: s.report})
+			actions = append(actions, Action{Kind: Show, Report: s.report})
 		}
 	}
 	return actions
@@ -88,9 +88,9 @@ func (d *Detector) moved(s *subject) []Action {
 	d.Forget(s.report.Node)
 	switch {
 	case s.hidden:
-		return []Action{{Verb: Show, Report: s.report}}
+		return []Action{{Kind: Show, Report: s.report}}
 	case s.held:
-		return []Action{{Verb: Release, Report: s.report}}
+		return []Action{{Kind: Release, Report: s.report}}
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func (d *Detector) evaluate(now time.Time, s *subject, m *table.Member) (actions
 	}
 	if s.held {
 		s.held = false
-		actions = append(actions, Action{Verb: Release, Report: s.report})
+		actions = append(actions, Action{Kind: Release, Report: s.report})
 	}
 	return actions
 }
@@ -149,22 +149,22 @@ func (d *Detector) hide(now time.Time, s *subject) (actions []Action) {
 	// into a good moment, so they need the report again.
 	hasWaited := c.scheduledAt.After(c.since)
 	if c.kind == measurement || hasWaited {
-		actions = append(actions, Action{Verb: SendReport, Report: s.report})
+		actions = append(actions, Action{Kind: SendReport, Report: s.report})
 	}
 	s.hidden, s.present = true, now
 	d.planAttempt(now, s)
-	return append(actions, Action{Verb: Hide, Report: s.report})
+	return append(actions, Action{Kind: Hide, Report: s.report})
 }
 
 // pingAgain sends the next ping of a measurement or a confirmation.
 func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Action {
 	c := s.check
-	next := Action{Verb: Ping, Report: s.report, Seq: c.nextSeq()}
+	next := Action{Kind: Ping, Report: s.report, Seq: c.nextSeq()}
 	if c.nextIsIndirect(now) {
 		next.Via = d.chooseIndirectPeer(now, c, m)
 	}
 	if next.Via != "" {
-		next.Verb = PingIndirectly
+		next.Kind = PingIndirectly
 	}
 	c.pings = append(c.pings, ping{sent: now, via: next.Via})
 	s.due = now.Add(d.pingGap(now, c))
@@ -176,7 +176,7 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 	}
 	if c.kind == confirmation && !c.reportSent {
 		c.reportSent = true
-		actions = append(actions, Action{Verb: SendReport, Report: s.report})
+		actions = append(actions, Action{Kind: SendReport, Report: s.report})
 	}
 
 	if !d.p.PingsOverStream(&m.Record().Node) {
@@ -184,7 +184,7 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 	} else if c.wantsStream(now) {
 		c.dialing = true
 		deadline := now.Add(d.streamWait(c))
-		actions = append(actions, Action{Verb: PingOverStream, Report: s.report, Seq: next.Seq, Deadline: deadline})
+		actions = append(actions, Action{Kind: PingOverStream, Report: s.report, Seq: next.Seq, Deadline: deadline})
 	}
 	return actions
 }

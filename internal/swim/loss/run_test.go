@@ -127,7 +127,7 @@ func TestChecksOpenFewStreams(t *testing.T) {
 	n.probe(LaterPing, "m01")
 	for range 50 { // no stream ends
 		for _, a := range n.Run(n.Next()) {
-			n.done[a.Verb]++
+			n.done[a.Kind]++
 		}
 	}
 	if got := n.done[PingOverStream]; got != 1 {

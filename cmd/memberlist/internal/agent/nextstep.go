@@ -84,11 +84,11 @@ func (a *Agent) wantedKey(r *memberlist.Readiness) (wanted memberlist.KeyReadine
 
 // stepTowards returns the next safe step that makes key the only one. r has at least two keys, and no silent member.
 func stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness, byFile bool) string {
-	how := func(verb, inFiles string) string {
+	how := func(action, inFiles string) string {
 		if byFile {
 			return inFiles + "."
 		}
-		return fmt.Sprintf("run \"keys %s\", or %s.", verb, inFiles)
+		return fmt.Sprintf("run \"keys %s\", or %s.", action, inFiles)
 	}
 	if !r.MayUse(key.ID) {
 		return fmt.Sprintf("install %v on %s: %s", key.ID, human.Names(key.Missing), how("install "+key.ID.String(), "append it to the key files"))

@@ -34,7 +34,7 @@ const StdinUsage = `  event NAME [TEXT]                      tell all members: e
 
 // inputLine is a line of standard input.
 type inputLine struct {
-	verb, topic, payload string
+	kind, topic, payload string
 	tags                 Tags
 }
 
@@ -44,7 +44,7 @@ var tagOption = regexp.MustCompile(`\s+--?tag(?:(?:=|\s+)(\S*)|$)`)
 var errUnknownWord = errors.New("unknown word")
 
 func parseInputLine(line string) (o inputLine, err error) {
-	if verb, _ := cutWord(line); verb == "query" {
+	if kind, _ := cutWord(line); kind == "query" {
 		for _, option := range tagOption.FindAllStringSubmatch(line, -1) {
 			if err := o.tags.Set(option[1]); err != nil {
 				return o, fmt.Errorf("-tag %q: %w", option[1], err)
@@ -52,15 +52,15 @@ func parseInputLine(line string) (o inputLine, err error) {
 		}
 		line = tagOption.ReplaceAllString(line, "")
 	}
-	o.verb, o.payload = cutWord(line)
-	switch o.verb {
+	o.kind, o.payload = cutWord(line)
+	switch o.kind {
 	case "event", "query":
 		if tagOption.MatchString(line) {
 			return o, errors.New("-tag is for queries; an event goes to all members")
 		}
 		o.topic, o.payload = cutWord(o.payload)
 		if o.topic == "" || o.topic[0] == '-' {
-			return o, fmt.Errorf("%s needs a name", o.verb)
+			return o, fmt.Errorf("%s needs a name", o.kind)
 		}
 	case "answer":
 		if o.payload == "" {
@@ -140,11 +140,11 @@ func (a *Agent) handleLine(line string, explain func()) {
 	case line == "", !a.o.plain && strings.TrimSpace(line) == "":
 		return
 	case a.o.plain:
-		o = inputLine{verb: "message"}
+		o = inputLine{kind: "message"}
 		err = a.say(line)
 	case errors.Is(err, errUnknownWord):
 		explain()
-		o = inputLine{verb: "message"}
+		o = inputLine{kind: "message"}
 		err = a.say(line)
 	case err != nil:
 		fmt.Fprintf(a.process.Err, "memberlist agent: %v. Type one of:\n%s\n", err, StdinUsage)
@@ -153,12 +153,12 @@ func (a *Agent) handleLine(line string, explain func()) {
 		err = a.carryOut(o)
 	}
 	if err != nil {
-		fmt.Fprintf(a.process.Err, "memberlist agent: %s not sent: %v\n", o.verb, err)
+		fmt.Fprintf(a.process.Err, "memberlist agent: %s not sent: %v\n", o.kind, err)
 	}
 }
 
 func (a *Agent) carryOut(o inputLine) error {
-	switch o.verb {
+	switch o.kind {
 	case "event":
 		return a.node.UserEvent(o.topic, []byte(o.payload), false)
 	case "query":

@@ -158,7 +158,7 @@ func TestParseOrder(t *testing.T) {
 		"query load -tag a=1 -tag a=2":     `-tag "a=2": the key "a" is given twice`,
 	} {
 		o, err := parseInputLine(line)
-		got := strings.Join([]string{o.verb, o.topic, o.payload, o.tags.String()}, "|")
+		got := strings.Join([]string{o.kind, o.topic, o.payload, o.tags.String()}, "|")
 		if err != nil {
 			got = err.Error()
 		}

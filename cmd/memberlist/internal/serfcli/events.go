@@ -27,7 +27,7 @@ func nameAndPayload(kind string, args []string) (fields, error) {
 	return nil, misuse("Too many command line arguments. Only a name and payload must be specified.")
 }
 
-var eventVerb = verb{
+var eventSubcommand = subcommand{
 	name: "event", args: "[options] name payload", summary: "Send an event to every member",
 	define: func(fs *flag.FlagSet) action {
 		coalesce := fs.Bool("coalesce", true, "let a member skip the event if a newer one of the same name follows at once")
@@ -59,7 +59,7 @@ func (s *session) followQuery(each func(queryRecord)) (interrupted bool) {
 	})
 }
 
-var queryVerb = verb{
+var querySubcommand = subcommand{
 	name: "query", args: "[options] name payload", summary: "Ask the members, and print their answers",
 	define: func(fs *flag.FlagSet) action {
 		var nodes, tagWords option.Repeated
@@ -122,7 +122,7 @@ func (s *session) printAnswers(name string, asJSON, withAcks bool) error {
 	return nil
 }
 
-var reachabilityVerb = verb{
+var reachabilitySubcommand = subcommand{
 	name: "reachability", args: "[options]", summary: "Check that every living member gets a query and can reply",
 	define: func(fs *flag.FlagSet) action {
 		verbose := fs.Bool("verbose", false, "print each reply, and the time it took")

@@ -15,7 +15,7 @@ func (s *session) stats() (facts map[string]map[string]string, err error) {
 	return facts, err
 }
 
-var infoVerb = verb{
+var infoSubcommand = subcommand{
 	name: "info", args: "[options]", summary: "Print the agent's name, tags, handlers and counters",
 	define: func(fs *flag.FlagSet) action {
 		format := formatFlag(fs)
@@ -32,7 +32,7 @@ var infoVerb = verb{
 	},
 }
 
-var monitorVerb = verb{
+var monitorSubcommand = subcommand{
 	name: "monitor", args: "[options]", summary: "Print the agent's log and events as they come",
 	define: func(fs *flag.FlagSet) action {
 		level := fs.String("log-level", "info", "the lowest `level` that is printed: trace, debug, info, warn or err")
@@ -64,7 +64,7 @@ func (s *session) monitor(level string) error {
 // release is the release of Serf whose command this package follows.
 const release = "0.11.0"
 
-var versionVerb = verb{
+var versionSubcommand = subcommand{
 	name: "version", summary: "Print the release of Serf that this command stands in for", local: true,
 	act: func(s *session, _ []string) error {
 		s.say("%s\nAgent Protocol: %d (Understands back to: %d)", release, serf.ProtocolVersionMax, serf.ProtocolVersionMin)

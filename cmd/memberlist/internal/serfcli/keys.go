@@ -27,7 +27,7 @@ var (
 	keyListing = keyStep{"list", "print each key, and how many members have it", "Asking all members for installed keys...", "Keys gathered, listing cluster keys...", "Failed to gather member keys"}
 )
 
-var keysVerb = verb{
+var keysSubcommand = subcommand{
 	name: "keys", args: "[options]...", summary: "List or change the encryption keys of all members",
 	define: func(fs *flag.FlagSet) action {
 		keys := map[keyStep]*string{}
@@ -86,7 +86,7 @@ func (s *session) listKeys() error {
 	return s.sayIfDone(err, "\n%s", columns(rows))
 }
 
-var keygenVerb = verb{
+var keygenSubcommand = subcommand{
 	name: "keygen", summary: "Print a new encryption key", local: true,
 	act: func(s *session, _ []string) error {
 		key := make([]byte, 32)

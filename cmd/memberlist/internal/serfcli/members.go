@@ -45,7 +45,7 @@ func membersObject(members []Member) fields {
 	return fields{"members": members}
 }
 
-var membersVerb = verb{
+var membersSubcommand = subcommand{
 	name: "members", args: "[options]", summary: "List the members that the agent knows",
 	define: func(fs *flag.FlagSet) action {
 		var tagWords option.Repeated
@@ -85,7 +85,7 @@ var membersVerb = verb{
 	},
 }
 
-var joinVerb = verb{
+var joinSubcommand = subcommand{
 	name: "join", args: "[options] address ...", summary: "Make the agent join the members at these addresses",
 	define: func(fs *flag.FlagSet) action {
 		replay := fs.Bool("replay", false, "also deliver the events that were sent before")
@@ -100,14 +100,14 @@ var joinVerb = verb{
 	},
 }
 
-var leaveVerb = verb{
+var leaveSubcommand = subcommand{
 	name: "leave", summary: "Make the agent leave the cluster and stop",
 	act: func(s *session, _ []string) error {
 		return s.sayIfDone(s.call("leave", nil, nil, "Error leaving"), "Graceful leave complete")
 	},
 }
 
-var forceLeaveVerb = verb{
+var forceLeaveSubcommand = subcommand{
 	name: "force-leave", args: "[options] name", summary: "Declare that a failed member has left",
 	define: func(fs *flag.FlagSet) action {
 		prune := fs.Bool("prune", false, "also remove the member from all lists")
@@ -120,7 +120,7 @@ var forceLeaveVerb = verb{
 	},
 }
 
-var tagsVerb = verb{
+var tagsSubcommand = subcommand{
 	name: "tags", args: "[options] ...", summary: "Change the agent's tags",
 	define: func(fs *flag.FlagSet) action {
 		var set, remove option.Repeated
@@ -139,7 +139,7 @@ var tagsVerb = verb{
 	},
 }
 
-var rttVerb = verb{
+var rttSubcommand = subcommand{
 	name: "rtt", args: "[options] node1 [node2]", summary: "Estimate the round trip between two members, or from the agent to one",
 	act: rtt,
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// verb is a subcommand.
-type verb struct {
+// subcommand is a subcommand.
+type subcommand struct {
 	name, summary string
 	args, help    string        // for "memberlist help"
 	least, most   int           // number of arguments
@@ -32,7 +32,7 @@ type action func(c *client, args []string) error
 // defaultTimeout is for verbs that the agent answers without waiting for other members.
 const defaultTimeout = 5 * time.Second
 
-func (v verb) flags(c *client) (*flag.FlagSet, action) {
+func (v subcommand) flags(c *client) (*flag.FlagSet, action) {
 	fs := new(flag.FlagSet)
 	if v.timeout > 0 {
 		fs.Func("agent", "`name`, socket or URL of the agent (default: $MEMBERLIST_AGENT, or the only one here);\nthe token for a URL is $MEMBERLIST_TOKEN", func(text string) error {
@@ -50,7 +50,7 @@ func (v verb) flags(c *client) (*flag.FlagSet, action) {
 	return fs, v.define(fs)
 }
 
-func (v verb) run(words []string, std streams) error {
+func (v subcommand) run(words []string, std streams) error {
 	c := &client{streams: std, words: words}
 	fs, act := v.flags(c)
 	switch args, err := option.Parse(fs, words); {
@@ -68,7 +68,7 @@ func (v verb) run(words []string, std streams) error {
 	}
 }
 
-func (v verb) usage(w io.Writer) {
+func (v subcommand) usage(w io.Writer) {
 	fs, _ := v.flags(new(client))
 	line := strings.TrimSpace(v.name + " " + v.args)
 	flags := describeFlags(fs, v.groups)
