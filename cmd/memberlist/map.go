@@ -104,7 +104,7 @@ func (c *client) printMap(m *mapView, picture string) error {
 			c.say("%s", legend)
 		}
 	}
-	for _, line := range m.verdict() {
+	for _, line := range m.summary() {
 		c.say("%s", line)
 	}
 	return nil

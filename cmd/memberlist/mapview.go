@@ -155,8 +155,8 @@ func (m *mapView) title() string {
 	return fmt.Sprintf("%s in the %s until %s, %s", strings.Replace(m.Show, "p", "P", 1), human.Duration(m.Until.Sub(m.From)), m.Until.Format(time.TimeOnly), probes)
 }
 
-// verdict returns the findings, and how much of the probe logs was read.
-func (m *mapView) verdict() (lines []string) {
+// summary returns the findings, and how much of the probe logs was read.
+func (m *mapView) summary() (lines []string) {
 	for _, f := range m.Findings {
 		lines = append(lines, findingLine(f))
 	}
@@ -214,7 +214,7 @@ func (m *mapView) picture() *heatmap.Picture {
 		}
 	}
 	return &heatmap.Picture{
-		Above: append([]string{m.title()}, m.verdict()...), Below: m.legend(), Labels: labels, Low: m.value(low), High: m.value(high),
+		Above: append([]string{m.title()}, m.summary()...), Below: m.legend(), Labels: labels, Low: m.value(low), High: m.value(high),
 		Cell: func(from, to int) heatmap.Cell {
 			i := from*len(m.Places) + to
 			return heatmap.Cell{

@@ -29,18 +29,18 @@ var (
 	errNoHello   = errors.New("the other end speaks another protocol")
 )
 
-// verdict says whether a node accepts a certificate, or why not. The numbers are on the wire.
-type verdict uint8
+// certResult says whether a node accepts a certificate, or why not. The numbers are on the wire.
+type certResult uint8
 
 const (
-	accepted verdict = iota
+	accepted certResult = iota
 	foreign
 	expired
 	misnamed
 	wrongUsage
 )
 
-func (v verdict) String() string {
+func (v certResult) String() string {
 	switch v {
 	case expired:
 		return "it has expired or is not valid yet; renew it, and check both clocks"
@@ -52,7 +52,7 @@ func (v verdict) String() string {
 	return "it is not trusted; have it signed by an authority that all members trust"
 }
 
-func verdictOf(err error) verdict {
+func certResultOf(err error) certResult {
 	invalid, ok := backport.AsType[x509.CertificateInvalidError](err)
 	switch {
 	case ok && invalid.Reason == x509.Expired:
@@ -67,13 +67,13 @@ func verdictOf(err error) verdict {
 
 // refusal says why this node refuses a certificate. It matches ErrCertificate.
 type refusal struct {
-	verdict verdict
-	cause   error
+	result certResult
+	cause  error
 }
 
 // Error cuts the cause short, because it may quote a non-member's certificate.
 func (r *refusal) Error() string {
-	return fmt.Sprintf("%v: %v (%.200v)", ErrCertificate, r.verdict, r.cause)
+	return fmt.Sprintf("%v: %v (%.200v)", ErrCertificate, r.result, r.cause)
 }
 
 func (r *refusal) Unwrap() []error { return []error{ErrCertificate, r.cause} }

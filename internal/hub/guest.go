@@ -82,7 +82,7 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 	if err != nil {
 		g.Fail(err)
 		if r, ok := backport.AsType[*refusal](err); ok {
-			writeHeader(conn, answer{Verdict: r.verdict}, "")
+			writeHeader(conn, answer{Result: r.result}, "")
 			conn.Read(make([]byte, 1)) // until the dialer closes, because QUIC sends nothing after Close
 		}
 		return 0, false

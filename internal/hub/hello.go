@@ -40,7 +40,7 @@ type hello struct {
 }
 
 type answer struct {
-	Verdict verdict
+	Result  certResult
 	Process uint64
 	Seconds uint16 // how long the dialer may send packets; no date, because clocks differ
 }
@@ -123,8 +123,8 @@ func (h *Hub) sayHello(ctx context.Context, conn net.Conn, kind Kind) (a answer,
 	if !stop() {
 		return a, ctx.Err()
 	}
-	if err == nil && a.Verdict != accepted {
-		err = fmt.Errorf("%w: %v", ErrOwnCertificate, a.Verdict)
+	if err == nil && a.Result != accepted {
+		err = fmt.Errorf("%w: %v", ErrOwnCertificate, a.Result)
 	}
 	if err != nil {
 		conn.Close()

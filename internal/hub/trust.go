@@ -131,7 +131,7 @@ func (t *Trust) check(node string, peer tls.ConnectionState, role x509.ExtKeyUsa
 		return 0, &refusal{expired, x509.CertificateInvalidError{Cert: leaf, Reason: x509.Expired, Detail: detail}}
 	}
 	if err := t.checkChain(&peer, role); err != nil {
-		return 0, &refusal{verdictOf(err), err}
+		return 0, &refusal{certResultOf(err), err}
 	}
 	if t.verify != nil {
 		if err := t.verify(node, peer); err != nil {
@@ -192,7 +192,7 @@ func verifyFromRoots(shown []*x509.Certificate, opts x509.VerifyOptions) ([][]*x
 			_, err := cert.Verify(anyUse)
 			if err == nil {
 				opts.Intermediates.AddCert(cert)
-			} else if verdictOf(err) == expired {
+			} else if certResultOf(err) == expired {
 				lapsed = err
 			}
 			return err == nil

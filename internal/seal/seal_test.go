@@ -124,7 +124,7 @@ func TestWhatCountsAsFresh(t *testing.T) {
 		h := sender.Next(now, new(Key), false)
 		return &h
 	}
-	want := func(what string, now Time, h *Header, want Verdict) {
+	want := func(what string, now Time, h *Header, want Result) {
 		t.Helper()
 		if got := s.Validate(now, h); got != want {
 			t.Errorf("%s: verdict %d, want %d", what, got, want)
@@ -285,7 +285,7 @@ func TestReplacedWindowRefusesEarlierPackets(t *testing.T) {
 	before, proof, after := member.Next(now, new(Key), false), member.Next(now, new(Key), false), member.Next(now, new(Key), false)
 	challenge := new(Sender).Next(now, new(Key), false)
 	s.Prove(now, &proof, &challenge)
-	if got := [...]Verdict{s.Validate(now, &before), s.Validate(now, &proof), s.Validate(now, &after)}; got != [...]Verdict{Replay, Replay, Fresh} {
+	if got := [...]Result{s.Validate(now, &before), s.Validate(now, &proof), s.Validate(now, &after)}; got != [...]Result{Replay, Replay, Fresh} {
 		t.Errorf("verdicts %v", got)
 	}
 }

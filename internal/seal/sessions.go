@@ -2,13 +2,13 @@ package seal
 
 import "cmp"
 
-// Verdict says whether a packet may be used.
-type Verdict uint8
+// Result says whether a packet may be used.
+type Result uint8
 
 const (
-	Fresh    Verdict = iota // the packet is new
-	Replay                  // the packet has arrived before, or comes too late to tell
-	Unproven                // the packet is a recording, or one of the two clocks is wrong: see Sessions.Prove
+	Fresh    Result = iota // the packet is new
+	Replay                 // the packet has arrived before, or comes too late to tell
+	Unproven               // the packet is a recording, or one of the two clocks is wrong: see Sessions.Prove
 )
 
 // Times in seconds.
@@ -45,7 +45,7 @@ type session struct {
 }
 
 // Validate returns the verdict on a packet, and remembers a Fresh one.
-func (s *Sessions) Validate(now Time, h *Header) Verdict {
+func (s *Sessions) Validate(now Time, h *Header) Result {
 	if now.Uptime-s.swept >= sweepInterval {
 		s.sweep(now)
 	}
@@ -75,7 +75,7 @@ func (s *Sessions) Validate(now Time, h *Header) Verdict {
 
 // refusal returns the verdict on a packet that the session does not admit. A holder of the key can forge
 // a number or a time that shuts the true sender out. So a session that has become silent asks for a proof.
-func (s *session) refusal(now Time) Verdict {
+func (s *session) refusal(now Time) Result {
 	if s.silent(now) {
 		return Unproven
 	}

@@ -140,8 +140,8 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 		}
 		isLeave := about == n.Name && n.leaving && first == wire.TypePing
 		refutes := inAck && about == n.Name && d.Room == 0
-		verdict := inAck && i <= 2 && wire.Type(msg[0]) == wire.TypeDead
-		if !isLeave && !refutes && !verdict {
+		deadMsgInAck := inAck && i <= 2 && wire.Type(msg[0]) == wire.TypeDead
+		if !isLeave && !refutes && !deadMsgInAck {
 			c.countSent(n, about, msg)
 		}
 	}

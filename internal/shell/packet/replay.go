@@ -65,15 +65,15 @@ func (r *Reader) useIfFresh(body []byte) {
 	g := r.guard
 	now := r.codec.Sealer.Now()
 	g.sessions.Max = sessionsPerMember*r.inbox.NumMembers() + spareSessions
-	switch verdict := g.sessions.Validate(now, &r.Header); {
-	case verdict == seal.Replay:
+	switch result := g.sessions.Validate(now, &r.Header); {
+	case result == seal.Replay:
 		r.handleUnproven(body) // a holder of the key may have forged the session, to make the sender look dead
 		r.drop(reason.Replay, errReplay)
 	case envelope.HasType(body, wire.TypeChallenge):
 		r.answerChallenge(body[1:])
 	case envelope.HasType(body, wire.TypeProof):
 		r.takeProof(now, body[1:])
-	case verdict == seal.Unproven:
+	case result == seal.Unproven:
 		r.hold(body, r.handleUnproven(body))
 	default:
 		r.use(body)

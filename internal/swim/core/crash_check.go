@@ -69,13 +69,13 @@ type crashCheck struct {
 
 // crashChecks holds the crash checks of a node, and what bounds them.
 type crashChecks struct {
-	active          []*crashCheck
-	falseAt         [maxFalseAlarms]time.Time // the last false alarms, the oldest first
-	crashed         map[string]bool           // members that have crashed since crashesFrom
-	crashesFrom     time.Time
-	noVerdictsUntil time.Time // until then crash checks declare nobody dead
+	active         []*crashCheck
+	falseAt        [maxFalseAlarms]time.Time // the last false alarms, the oldest first
+	crashed        map[string]bool           // members that have crashed since crashesFrom
+	crashesFrom    time.Time
+	suspendedUntil time.Time // until then crash checks declare nobody dead
 
-	// The last accusation by a witness: see tellVerdict.
+	// The last accusation by a witness: see answerDeadRequest.
 	askedAbout *member
 	askedAt    time.Time
 }
@@ -146,7 +146,7 @@ func (c *Core) expediteMetaChange(now time.Time, m *member) {
 // schedule sets the time of the next ping. One is sent when a verdict becomes possible.
 func (a *crashCheck) schedule(c *Core, now time.Time) {
 	next := a.tried.Add(min(max(a.tried.Sub(a.began), a.earlyStream(c), time.Microsecond), 2*a.timeout))
-	due, _ := a.verdictDue(&c.p)
+	due, _ := a.declareDue(&c.p)
 	for _, at := range []time.Time{due, due.Add(a.timeout), a.began.Add(c.p.CrashCheckTime())} {
 		if at.After(a.tried) && at.Before(next) {
 			next = at
@@ -158,10 +158,10 @@ func (a *crashCheck) schedule(c *Core, now time.Time) {
 // witnessesNeeded returns how many witnesses a verdict takes: two, or one in a cluster of two.
 func (c *Core) witnessesNeeded() int { return min(2, c.table.Live()-1) }
 
-// verdictDue returns from when on the crash check may declare the member dead. ok is false while
+// declareDue returns from when on the crash check may declare the member dead. ok is false while
 // witnesses are missing. The last of them must have been known for long enough that the member
 // can call out: see countBrokenWire.
-func (a *crashCheck) verdictDue(p *swim.Params) (due time.Time, ok bool) {
+func (a *crashCheck) declareDue(p *swim.Params) (due time.Time, ok bool) {
 	sp := detailsOf(a.member).suspicion
 	if !a.witness || sp == nil || sp.witnessedAt.IsZero() {
 		return time.Time{}, false
@@ -187,7 +187,7 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 		return
 	}
 	// The ping at the time of the verdict has had its timeout, and no stream was refused since.
-	if due, _ := a.verdictDue(&c.p); a.refusals > 0 && now.Sub(due) >= a.timeout && a.declareCrashed(c, now) {
+	if due, _ := a.declareDue(&c.p); a.refusals > 0 && now.Sub(due) >= a.timeout && a.declareCrashed(c, now) {
 		return
 	}
 	grace := c.health.Grace(now.Sub(a.timer.At())) // if this process runs late, the ack is probably late too
@@ -264,36 +264,36 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	ownWireBroke := a != nil && a.broken
 	awaitsFinalProbe := sp.finalProbe == nil && sp.allowsFinalProbe(&c.p)
 	if !ownWireBroke && len(sp.witnesses) == 1 && awaitsFinalProbe {
-		sp.askVerdictAt = now.Add(max(c.finalProbeTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
+		sp.requestDeadAt = now.Add(max(c.finalProbeTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
 		c.setSuspicionTimer(now, m)
 	}
 }
 
-// askForVerdict asks some members whether m is dead, because a witness has accused m and the
+// requestDeadMsg asks some members whether m is dead, because a witness has accused m and the
 // verdict is overdue. When many members crash together, gossip misses a node now and then. The
 // question is the witness's accusation with a ping behind it, and the ack brings the verdict.
 // A repair of the list would come too late for the 0.2 s of TestMissedVerdictIsAskedFor.
 //
 // A process that runs late asks only when it is on time again. The verdict is probably just as late, and if all
 // members of a busy cluster asked about each crash, the questions would cost more than the gossip.
-func (c *Core) askForVerdict(now time.Time, m *member) {
+func (c *Core) requestDeadMsg(now time.Time, m *member) {
 	sp := detailsOf(m).suspicion
-	if grace := c.health.Grace(now.Sub(sp.askVerdictAt)); grace > 0 {
-		sp.askVerdictAt = now.Add(grace)
+	if grace := c.health.Grace(now.Sub(sp.requestDeadAt)); grace > 0 {
+		sp.requestDeadAt = now.Add(grace)
 		return
 	}
-	sp.askVerdictAt = time.Time{}
+	sp.requestDeadAt = time.Time{}
 	question := wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(sp.witnesses[0]), Ended: true}
-	for _, to := range c.table.Pick(verdictAsked, c.rng, func(o *member) bool { return o.Record().Wired() && c.isUsablePeer(now, o) }) {
+	for _, to := range c.table.Pick(deadMsgRequests, c.rng, func(o *member) bool { return o.Record().Wired() && c.isUsablePeer(now, o) }) {
 		c.sendWithPing(to, question.Append(c.fx.Buf), c.pings.newSeq())
 	}
 }
 
-// verdictAsked is how many members askForVerdict asks. One of them may have missed the verdict too.
-const verdictAsked = 2
+// deadMsgRequests is how many members requestDeadMsg asks. One of them may have missed the verdict too.
+const deadMsgRequests = 2
 
-// tellVerdict adds a verdict to an ack if the packet of the ping has asked for one.
-func (c *Core) tellVerdict(now time.Time, to *member) {
+// answerDeadRequest adds a verdict to an ack if the packet of the ping has asked for one.
+func (c *Core) answerDeadRequest(now time.Time, to *member) {
 	m := c.crashChecks.askedAbout
 	c.crashChecks.askedAbout = nil
 	if m != nil && c.crashChecks.askedAt.Equal(now) && m.State() == swim.Dead {
@@ -303,7 +303,7 @@ func (c *Core) tellVerdict(now time.Time, to *member) {
 
 // declareCrashed declares the member dead if the crash check may, and reports whether it did.
 func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
-	if due, ok := a.verdictDue(&c.p); !ok || now.Before(due) {
+	if due, ok := a.declareDue(&c.p); !ok || now.Before(due) {
 		return false
 	}
 	if c.health.WithinIsolationTimeout(now) || c.tooManyCrashes(now, a.member) {
@@ -326,11 +326,11 @@ func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
 	if recent[m.Name()] {
 		failing--
 	}
-	if now.After(all.noVerdictsUntil) && (len(all.active) == maxCrashChecks || failing > max(2, c.table.Len()/crashShare)) {
-		all.noVerdictsUntil = now.Add(crashIntervals * c.p.ProbeInterval)
+	if now.After(all.suspendedUntil) && (len(all.active) == maxCrashChecks || failing > max(2, c.table.Len()/crashShare)) {
+		all.suspendedUntil = now.Add(crashIntervals * c.p.ProbeInterval)
 		c.trace(swim.TraceEvent{Kind: swim.TraceManyCrashes, N: failing})
 	}
-	return !now.After(all.noVerdictsUntil)
+	return !now.After(all.suspendedUntil)
 }
 
 func (all *crashChecks) recentCrashes(p *swim.Params, now time.Time) map[string]bool {

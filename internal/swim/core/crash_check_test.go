@@ -51,7 +51,7 @@ func TestNodeWithoutABrokenWireAsksForTheVerdict(t *testing.T) {
 		m := b.table.Named("m1")
 		b.startCrashCheck(b.now, m, broken)
 		b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
-		if asks := !detailsOf(m).suspicion.askVerdictAt.IsZero(); asks == broken {
+		if asks := !detailsOf(m).suspicion.requestDeadAt.IsZero(); asks == broken {
 			t.Errorf("broken wire: %v, plans to ask: %v", broken, asks)
 		}
 	}

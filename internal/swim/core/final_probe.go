@@ -19,7 +19,7 @@ import (
 //	                                       ping ── stream ── end ┘
 //
 // The earliest final probes end together with the suspicion, so they take no extra time. Another
-// member's verdict takes effect one ack timeout later, and not before earliestVerdict. It can do so
+// member's verdict takes effect one ack timeout later, and not before earliestRemoteDead. It can do so
 // sooner if the member's port refuses the stream. A starved node waits longer: see
 // suspicionTimer.onTimer.
 //
@@ -57,8 +57,8 @@ func (c *Core) streamWait(now time.Time, m *member) time.Duration {
 	sp := detailsOf(m).suspicion
 	mayHaveCrashed := len(sp.witnesses) > 0 // then a refusal ends the final probe sooner
 	mayAnswer := len(sp.confirmers) < max(1, sp.k) || sp.spared > 0
-	earlyVerdict := sp.declaredDead && now.Before(sp.earliestVerdict(&c.p))
-	needsOwnProof := mayAnswer || earlyVerdict || c.keyed(m) // no liar may remove a member with a key that answers
+	earlyDeadMsg := sp.declaredDead && now.Before(sp.earliestRemoteDead(&c.p))
+	needsOwnProof := mayAnswer || earlyDeadMsg || c.keyed(m) // no liar may remove a member with a key that answers
 	dialsAtOnce := mayHaveCrashed || needsOwnProof || sp.suspectedBy(c.p.Name)
 	if dialsAtOnce || !c.p.PingsOverStream(&m.Record().Node) {
 		return 0
@@ -132,7 +132,7 @@ func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 	}
 	if sp.declaredDead {
 		editHistory(m).finalProbeAt = now
-		end = swim.MaxTime(end, sp.earliestVerdict(&c.p))
+		end = swim.MaxTime(end, sp.earliestRemoteDead(&c.p))
 	} else {
 		end = end.Add(wait)
 	}
@@ -150,23 +150,23 @@ func (l *finalProbe) streamAfter(c *Core) time.Duration {
 	return l.timeout / 2
 }
 
-// earliestVerdict returns the earliest time at which this node believes another member's verdict.
+// earliestRemoteDead returns the earliest time at which this node believes another member's verdict.
 // That member may lie, or have intervals that are much too short. So the accused gets three
 // quarters of this node's shortest suspicion; the last quarter allows for an accusation that arrived
 // late. If there are signs of a crash, the accused gets only the time to answer.
-func (s *suspicion) earliestVerdict(p *swim.Params) time.Time {
+func (s *suspicion) earliestRemoteDead(p *swim.Params) time.Time {
 	wait := p.ProbeTimeout
 	if len(s.witnesses) == 0 && !s.refused {
-		wait = max(wait, min(s.timeToRefute(), maxVerdictWait))
+		wait = max(wait, min(s.timeToRefute(), maxRemoteDeadWait))
 	}
 	return s.start.Add(wait)
 }
 
-// timeToRefute returns three quarters of the shortest suspicion: see earliestVerdict.
+// timeToRefute returns three quarters of the shortest suspicion: see earliestRemoteDead.
 func (s *suspicion) timeToRefute() time.Duration { return cmp.Or(s.capped, s.min) / 4 * 3 }
 
-// maxVerdictWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
-const maxVerdictWait = 10 * time.Second
+// maxRemoteDeadWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
+const maxRemoteDeadWait = 10 * time.Second
 
 // onTimer tries a stream when the last ping is not answered in time. Halfway through the ack
 // timeout it sends a second ping, if it has tried the stream earlier or cannot try one yet. If a
@@ -203,7 +203,7 @@ func (c *Core) shortenFinalProbe(now time.Time, sp *suspicion) {
 		return
 	}
 	if !sp.refused || !l.member.Record().Wired() {
-		c.timers.Set(now, &sp.timer, swim.MaxTime(l.began.Add(l.timeout), sp.earliestVerdict(&c.p)))
+		c.timers.Set(now, &sp.timer, swim.MaxTime(l.began.Add(l.timeout), sp.earliestRemoteDead(&c.p)))
 		return
 	}
 	c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))

@@ -175,8 +175,8 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 		b := newLoadBench(t, 8, 0, nil)
 		b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
 		sp := detailsOf(b.table.Named("m1")).suspicion
-		b.askForVerdict(sp.askVerdictAt.Add(late), b.table.Named("m1"))
-		if asked := sp.askVerdictAt.IsZero(); asked != onTime {
+		b.requestDeadMsg(sp.requestDeadAt.Add(late), b.table.Named("m1"))
+		if asked := sp.requestDeadAt.IsZero(); asked != onTime {
 			t.Errorf("%v late: asks for the verdict: %v", late, asked)
 		}
 

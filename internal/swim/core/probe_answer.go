@@ -76,7 +76,7 @@ func (c *Core) encodeAck(now time.Time, listed *member, m *wire.Ping, payload []
 // this node's leave message or refutation, and gossip.
 func (c *Core) attachToAck(now time.Time, member *member) {
 	c.attachStateOf(member)
-	c.tellVerdict(now, member)
+	c.answerDeadRequest(now, member)
 	if c.ownLeave != nil {
 		c.ownLeave.pingedBy(now, member, c.fx)
 	}

@@ -34,7 +34,7 @@ func (c *Core) declareDead(now time.Time, m *member, crashed bool) {
 	c.markGone(now, m, swim.Dead)
 	c.countDeath(now, m.Name(), crashed && sp.refused)
 	if (len(sp.witnesses) > 0 || sp.refused) && now.Sub(sp.start) < sp.min {
-		c.damping.QuickVerdict(now, m.Name(), m.Incarnation())
+		c.damping.DiedByCrashCheck(now, m.Name(), m.Incarnation())
 	}
 	if !crashed && !sp.refused {
 		c.loss.TimedOut(now, m.Name())

@@ -50,10 +50,10 @@ type suspicion struct {
 	spared     int         // how often an answer has put off the end
 
 	// Signs of a crash: see crashCheck.
-	witnesses    []string  // the accusers that are witnesses
-	witnessedAt  time.Time // when there were witnessesNeeded of them, or zero
-	askVerdictAt time.Time // when to ask for their verdict, or zero
-	refused      bool      // the port of the accused has refused a stream of this node
+	witnesses     []string  // the accusers that are witnesses
+	witnessedAt   time.Time // when there were witnessesNeeded of them, or zero
+	requestDeadAt time.Time // when to ask for their verdict, or zero
+	refused       bool      // the port of the accused has refused a stream of this node
 }
 
 // newSuspicion returns a suspicion in a list of n members, of which live are alive or suspect.
@@ -171,8 +171,8 @@ func (c *Core) setSuspicionTimer(now time.Time, m *member) {
 	if sp.mayRemind(&c.p) && sp.remindAt.Before(due) {
 		due = sp.remindAt
 	}
-	if !sp.askVerdictAt.IsZero() && sp.askVerdictAt.Before(due) {
-		due = sp.askVerdictAt
+	if !sp.requestDeadAt.IsZero() && sp.requestDeadAt.Before(due) {
+		due = sp.requestDeadAt
 	}
 	c.timers.Set(now, &sp.timer, due)
 }
@@ -213,8 +213,8 @@ func (s *suspicion) runDueStep(c *Core, now time.Time, m *member) (waits bool) {
 		s.capped = 0
 	}
 	if now.Before(c.finalProbeDue(m)) {
-		if !s.askVerdictAt.IsZero() && !now.Before(s.askVerdictAt) {
-			c.askForVerdict(now, m)
+		if !s.requestDeadAt.IsZero() && !now.Before(s.requestDeadAt) {
+			c.requestDeadMsg(now, m)
 		}
 		if s.mayRemind(&c.p) && !now.Before(s.remindAt) {
 			c.remind(now, m)
@@ -268,7 +268,7 @@ func (s *suspicion) inSecondQuarter(now time.Time) bool {
 // would report the death most of a suspicion later than the others. But each living member is the next one of another.
 //
 // An accusation goes out in the second quarter of the shortest timeout. By then the failed members are known, and
-// earliestVerdict will still end soon after the verdict. forwardFailures sends no more than one round of gossip.
+// earliestRemoteDead will still end soon after the verdict. forwardFailures sends no more than one round of gossip.
 // With repairs of the list alone, 3 of the 40 runs in TestAblation need over 12 s, instead of none.
 func (c *Core) forwardFailures(now time.Time) {
 	t := &c.table

@@ -279,7 +279,7 @@ func (c *Core) missesWireOf(now time.Time, m *member) bool {
 
 // countBrokenWire notes that the wire to m has broken, and schedules refuteToNeighbours. The
 // delay lets the neighbours notice their broken wires first. Otherwise they would accuse the new
-// incarnation. Their verdict waits longer: see verdictDue.
+// incarnation. Their verdict waits longer: see declareDue.
 func (c *Core) countBrokenWire(now time.Time, m *member) {
 	w := &c.wires
 	w.broken = append(w.broken[max(0, len(w.broken)+1-maxAccepted):], brokenWire{m, now})

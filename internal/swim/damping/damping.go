@@ -161,16 +161,16 @@ func (d *Penalties[T]) Died(now time.Time, name string, crashed, isolated bool) 
 	}
 }
 
-// QuickVerdict remembers that the death at that incarnation, which Died has just seen, came from signs of a crash,
+// DiedByCrashCheck remembers that the death at that incarnation, which Died has just seen, came from signs of a crash,
 // and sooner than any suspicion would have ended.
-func (d *Penalties[T]) QuickVerdict(now time.Time, name string, incarnation uint32) {
+func (d *Penalties[T]) DiedByCrashCheck(now time.Time, name string, incarnation uint32) {
 	if f := d.flaps[name]; f != nil && f.at.Equal(now) {
 		f.quick = incarnation
 	}
 }
 
 // Returned returns how long the member is held that has just come back at that incarnation. If the same process has
-// returned after a QuickVerdict, the mistake was this library's, and the member has never failed. A new
+// returned after a DiedByCrashCheck, the mistake was this library's, and the member has never failed. A new
 // process begins anew, or refutes with swim.SuccessorStep.
 func (d *Penalties[T]) Returned(now time.Time, f *Flap[T], incarnation uint32) (hold time.Duration) {
 	if f.quick != 0 && incarnation > f.quick && incarnation-f.quick < swim.SuccessorStep {

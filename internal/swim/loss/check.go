@@ -43,10 +43,10 @@ type ping struct {
 	refuted bool // the member has refuted after this ping, so its process was running
 }
 
-type verdict uint8
+type checkResult uint8
 
 const (
-	undecided verdict = iota
+	undecided checkResult = iota
 	lossy
 	notLossy // or the check cannot tell
 )

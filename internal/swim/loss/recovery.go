@@ -54,7 +54,7 @@ func (d *Detector) newRecovery(now time.Time, attempt int, m *table.Member) *che
 }
 
 // recovered judges a recovery.
-func (c *check) recovered(now time.Time, unit time.Duration) verdict {
+func (c *check) recovered(now time.Time, unit time.Duration) checkResult {
 	score, best := 0, 0
 	wellSince := c.since
 	for _, p := range c.settled(now) {
@@ -105,7 +105,7 @@ func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Act
 		s.attempts++
 		s.check = d.newRecovery(now, s.attempts, m)
 	}
-	switch result := s.check.verdict(now, d.recoveryUnit()); {
+	switch result := s.check.result(now, d.recoveryUnit()); {
 	case result == notLossy, s.recovered:
 		return d.show(now, s)
 	case result == lossy:

@@ -117,7 +117,7 @@ func (d *Detector) advance(now time.Time, s *subject) []Action {
 // evaluate continues a measurement or a confirmation.
 func (d *Detector) evaluate(now time.Time, s *subject, m *table.Member) (actions []Action) {
 	c := s.check
-	result := c.verdict(now, d.interval())
+	result := c.result(now, d.interval())
 	switch {
 	case result == undecided:
 		return d.pingAgain(now, s, m)

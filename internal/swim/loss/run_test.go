@@ -201,7 +201,7 @@ func TestLeastEvidenceForAVerdict(t *testing.T) {
 		kind      kind
 		sent, now time.Duration
 		pings     string
-		want      verdict
+		want      checkResult
 	}{
 		{measurement, 3 * s, 4 * s, twelve + n("N", 10) + "A" + twelve, lossy},
 		{measurement, 3 * s, 4 * s, twelve + n("N", 9) + "A" + twelve, undecided},
@@ -222,7 +222,7 @@ func TestLeastEvidenceForAVerdict(t *testing.T) {
 		{recovery, s, 23 * s, n("a", 22), notLossy},
 		{recovery, s, 23 * s, n("a", 21), undecided},
 	} {
-		if got := settledCheck(tt.kind, tt.sent, tt.pings).verdict(start.Add(tt.now), s); got != tt.want {
+		if got := settledCheck(tt.kind, tt.sent, tt.pings).result(start.Add(tt.now), s); got != tt.want {
 			t.Errorf("%+v: verdict %d", tt, got)
 		}
 	}

@@ -72,7 +72,7 @@ func (c *check) weigh(now time.Time) (e evidence) {
 }
 
 // measured judges a measurement.
-func (c *check) measured(now time.Time, interval time.Duration) verdict {
+func (c *check) measured(now time.Time, interval time.Duration) checkResult {
 	firstTwoAcked := c.acks == 2 && len(c.pings) == 2 // the usual end
 	if firstTwoAcked || c.provesWell(ackWeight, wellScore, measuredRun) {
 		return notLossy
@@ -102,7 +102,7 @@ const disprovingRun = 12
 const shortPause = 2
 
 // confirmed judges a confirmation.
-func (c *check) confirmed(now time.Time, interval time.Duration) verdict {
+func (c *check) confirmed(now time.Time, interval time.Duration) checkResult {
 	if c.provesWell(1, confirmingLosses, disprovingRun) {
 		return notLossy
 	}
@@ -138,8 +138,8 @@ func (c *check) countLosses(now time.Time, interval time.Duration) (lost int, no
 	return lost, noPause || longSilence
 }
 
-// verdict judges a check of any kind.
-func (c *check) verdict(now time.Time, interval time.Duration) verdict {
+// result judges a check of any kind.
+func (c *check) result(now time.Time, interval time.Duration) checkResult {
 	full := len(c.pings) == maxPings
 	switch {
 	case c.recovers():

@@ -10,7 +10,7 @@ var start = time.Unix(1_800_000_000, 0)
 
 // judged plays pings until the check has a verdict. A ping is answered (a), lost (.), lost before a refutation (r), or
 // gets not even a nack (?). All streams fail.
-func judged(k kind, pause time.Duration, pings string, edit func(*check)) verdict {
+func judged(k kind, pause time.Duration, pings string, edit func(*check)) checkResult {
 	c := &check{kind: k, since: start, wait: 625 * time.Millisecond, streamsFailed: failedStreams}
 	if edit != nil {
 		edit(c)
@@ -24,7 +24,7 @@ func judged(k kind, pause time.Duration, pings string, edit func(*check)) verdic
 		c.pings = append(c.pings, ping{sent: now, via: via, acked: p == 'a', nacked: p != '?', refuted: p == 'r'})
 		c.acks = countAcks(c.pings)
 		now = now.Add(pause)
-		if v := c.verdict(now, time.Second); v != undecided {
+		if v := c.result(now, time.Second); v != undecided {
 			return v
 		}
 	}
@@ -41,7 +41,7 @@ func TestVerdicts(t *testing.T) {
 		pause time.Duration
 		pings string
 		edit  func(*check)
-		want  verdict
+		want  checkResult
 	}{
 		{"80 % loss", measurement, quick, sick, nil, lossy},
 		{"two acks", measurement, quick, "aa", nil, notLossy},
@@ -92,7 +92,7 @@ func TestConfirmationRemembersThatTheMemberRuns(t *testing.T) {
 	for range 12 {
 		c.pings = append(c.pings, ping{sent: start, via: "helper", nacked: true})
 	}
-	if got := c.verdict(start.Add(time.Second), time.Second); got != lossy {
+	if got := c.result(start.Add(time.Second), time.Second); got != lossy {
 		t.Errorf("verdict %d, want %d", got, lossy)
 	}
 }
