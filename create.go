@@ -229,20 +229,20 @@ func (m *Memberlist) outputs() driver.Outputs {
 	watches := m.own.watches
 	slot := m.channel
 	return driver.Outputs{
-		Problems:  m.examiner().publish,
-		CloseWire: streams.CloseWire,
-		Watch:     func(w swim.Watch, e swim.WatchEvent) { watches[w].queue.Push(e) },
-		Notices:   nodeInbox.Notices,
-		Deliver:   nodeInbox.Deliver,
-		Send:      sender.Send,
-		Sign:      id.Wake,
-		Pong:      (&program{config: conf, life: lifecycle}).Pong,
-		Gossiping: sender.Gossiping,
+		Problems:      m.examiner().publish,
+		CloseIdleConn: streams.CloseIdleConn,
+		Watch:         func(w swim.Watch, e swim.WatchEvent) { watches[w].queue.Push(e) },
+		Notices:       nodeInbox.Notices,
+		Deliver:       nodeInbox.Deliver,
+		Send:          sender.Send,
+		Sign:          id.Wake,
+		Pong:          (&program{config: conf, life: lifecycle}).Pong,
+		Gossiping:     sender.Gossiping,
 		// Each goroutine ends at its stream's deadline at the latest, or when Shutdown closes the stream.
 		Dial: func(dial swim.Dial) {
 			lifecycle.LoopThenWork(func() (notifyUser func()) {
 				switch dial.Kind {
-				case swim.DialWire:
+				case swim.DialIdleConn:
 					streams.OpenWire(dial)
 				case swim.DialPing:
 					streams.Ping(dial)

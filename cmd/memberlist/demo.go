@@ -74,8 +74,8 @@ type demo struct {
 	members  []*demoMember
 
 	// Of the child process, once it has joined:
-	wired     time.Time // when its wires are open
-	killChild func()
+	idleConnsOpenAt time.Time // when its wires are open
+	killChild       func()
 }
 
 // demoStep is a part of the demo. run returns an error if something did not happen as the

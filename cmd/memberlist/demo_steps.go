@@ -188,15 +188,15 @@ func (d *demo) spawn() (err error) {
 	}); err != nil {
 		return err
 	}
-	const wiringIntervals = 3 // a member opens one wire in each interval
-	d.wired = time.Now().Add(wiringIntervals * d.conf.ProbeInterval)
+	const connectIntervals = 3 // a member opens one wire in each interval
+	d.idleConnsOpenAt = time.Now().Add(connectIntervals * d.conf.ProbeInterval)
 	d.narrator.say("%s, a child process on %s, is known to all", demoVictim, seed.latest(demoVictim).Address())
 	d.narrator.note("Like every member, it gets idle connections to four others. When a process dies, its kernel ends them.")
 	return nil
 }
 
 func (d *demo) kill() error {
-	time.Sleep(time.Until(d.wired))
+	time.Sleep(time.Until(d.idleConnsOpenAt))
 	survivors := d.running()
 	d.narrator.say("%s is killed with SIGKILL", demoVictim)
 	begin := time.Now()

@@ -253,7 +253,7 @@ func (c *Cluster) step() bool {
 	case simnet.StreamFailed:
 		c.streamFailed(ev.ID, ev.Refused)
 	case simnet.Closed:
-		c.wireClosed(n, ev.ID)
+		c.idleConnClosed(n, ev.ID)
 	}
 	if n.up {
 		c.perform(n)
@@ -299,7 +299,7 @@ func (c *Cluster) perform(n *Node) {
 			c.dial(n, d)
 		}
 		for _, id := range fx.WiresToClose {
-			c.closeWires(n, false, func(w *wireEnd) bool { return w.id == id })
+			c.closeIdleConns(n, false, func(w *idleConn) bool { return w.id == id })
 		}
 		for _, done := range fx.Completed {
 			t := ticket{n, n.generation, done.Ticket}

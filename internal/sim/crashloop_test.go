@@ -80,8 +80,8 @@ func TestOldWiresBuryNoSuccessor(t *testing.T) {
 		c := warmCluster(5, seed, LocalLink, nil)
 		c.failOnLeave(t)
 		member, frozen := c.Nodes[1], c.Nodes[3:]
-		old := slices.Clone(member.wires)
-		member.wires = slices.DeleteFunc(member.wires, func(w *wireEnd) bool { return slices.Contains(frozen, w.other.node) })
+		old := slices.Clone(member.idleConns)
+		member.idleConns = slices.DeleteFunc(member.idleConns, func(w *idleConn) bool { return slices.Contains(frozen, w.other.node) })
 		for _, n := range frozen {
 			c.Net.Pause(n.i, true)
 		}
@@ -90,7 +90,7 @@ func TestOldWiresBuryNoSuccessor(t *testing.T) {
 		c.restart(member, false)
 		c.Run(300 * time.Millisecond)
 		for _, w := range old {
-			c.notifyEnd(w.other, swim.WireClosed)
+			c.notifyEnd(w.other, swim.ConnClosed)
 		}
 		c.Net.Pause(member.i, true)
 		for _, n := range frozen {

@@ -105,9 +105,9 @@ func (c *Cluster) applyToNode(f Fault, n *Node) (undo func()) {
 	}
 	switch f.Verb {
 	case "reset":
-		c.resetWires(n, f.Share)
+		c.resetIdleConns(n, f.Share)
 	case "reject":
-		c.resetWires(n, f.Share)
+		c.resetIdleConns(n, f.Share)
 		c.Net.SetPort(n.i, simnet.Rejects)
 		return plainPort
 	case "firewall":

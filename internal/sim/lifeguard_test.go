@@ -298,6 +298,6 @@ func TestLifeguardExperiments(t *testing.T) {
 // resetAllWires resets about this share of all wires. Each wire has two nodes.
 func (c *Cluster) resetAllWires(share float64) {
 	for _, n := range c.Nodes {
-		c.resetWires(n, share/2)
+		c.resetIdleConns(n, share/2)
 	}
 }

@@ -32,7 +32,7 @@ type Node struct {
 	meta       int           // updates of metadata so far
 	firstMeta  []byte        // the metadata with which its next process starts
 	joined     []bool        // by number: the last notice said that the node is a member
-	wires      []*wireEnd
+	idleConns  []*idleConn
 	loan       *core.Loan // of Core, with Options.Borrowed
 	inbound    inbound
 
@@ -117,13 +117,13 @@ func (c *Cluster) start(n *Node) {
 //	crash      time out later     get no answer: the host has lost power
 
 func (c *Cluster) shutDown(n *Node) {
-	c.closeWires(n, false, everyWire)
+	c.closeIdleConns(n, false, everyIdleConn)
 	n.up = false
 	c.Net.Crash(n.i)
 }
 
 func (c *Cluster) kill(n *Node) {
-	c.closeWires(n, true, everyWire)
+	c.closeIdleConns(n, true, everyIdleConn)
 	c.shutDown(n)
 }
 
@@ -133,10 +133,10 @@ func (c *Cluster) halt(n *Node) {
 }
 
 func (c *Cluster) crash(n *Node) {
-	for _, w := range n.wires {
+	for _, w := range n.idleConns {
 		c.keepAliveFails(w.other)
 	}
-	n.wires = nil
+	n.idleConns = nil
 	c.halt(n)
 }
 

@@ -282,12 +282,12 @@ func TestRefutationsAtTheLimitAreBelieved(t *testing.T) {
 
 // forgeWires lets a host open two wires to n in the name of a member, and break them.
 func (c *Cluster) forgeWires(n *Node, host netip.Addr, as *Node) {
-	req := wireRequest(as, n)
+	req := idleConnRequest(as, n)
 	for range 2 {
-		id, _ := n.Core.AcceptWire(c.now(n), swim.Opener{Host: host}, &req)
+		id, _ := n.Core.AcceptIdleConn(c.now(n), swim.Opener{Host: host}, &req)
 		c.perform(n)
 		c.Run(200 * time.Millisecond)
-		n.Core.WireEnded(c.now(n), id, swim.WireClosed)
+		n.Core.IdleConnEnded(c.now(n), id, swim.ConnClosed)
 		c.perform(n)
 	}
 }

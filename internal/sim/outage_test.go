@@ -68,8 +68,8 @@ func TestCrashBehindAProxyIsWitnessed(t *testing.T) {
 	n := c.Nodes[1]
 	c.startProxy(n)
 	c.Run(10 * time.Second)
-	if len(n.wires) != 2 || n.Core.Witnessing(c.now(n)) != swim.Witnessed {
-		t.Errorf("%d wires, witnessing %v", len(n.wires), n.Core.Witnessing(c.now(n)))
+	if len(n.idleConns) != 2 || n.Core.Witnessing(c.now(n)) != swim.Witnessed {
+		t.Errorf("%d wires, witnessing %v", len(n.idleConns), n.Core.Witnessing(c.now(n)))
 	}
 	if took := c.untilAllKnow(t, killBehindProxy, []*Node{n}); took > 2200*time.Millisecond {
 		t.Errorf("known to all after %v", took)

@@ -86,7 +86,7 @@ func (c *Cluster) streamText(id uint64) string {
 	switch {
 	case s == nil:
 		return "given up"
-	case s.wire != nil:
+	case s.idleConn != nil:
 		return "wire"
 	case s.ping:
 		return "ping"

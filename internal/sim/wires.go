@@ -8,95 +8,95 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// wireEnd is one end of a wire. It is in Node.wires until the node closes it, or learns that it
+// idleConn is one end of a wire. It is in Node.wires until the node closes it, or learns that it
 // has ended.
-type wireEnd struct {
+type idleConn struct {
 	node   *Node
 	id     swim.DialID     // in the core of node
 	key    uint64          // in simnet
-	other  *wireEnd        // nil until the wire is accepted
-	ending swim.WireEnding // what node will learn
-	path   swim.WirePath
+	other  *idleConn       // nil until the wire is accepted
+	ending swim.ConnEnding // what node will learn
+	path   swim.ConnPath
 	proxy  bool // at the acceptor's end: the wire leads through the proxy of node
 }
 
-func everyWire(*wireEnd) bool { return true }
+func everyIdleConn(*idleConn) bool { return true }
 
-func (c *Cluster) newWire(n *Node, id swim.DialID) *wireEnd {
+func (c *Cluster) newIdleConn(n *Node, id swim.DialID) *idleConn {
 	c.lastID++
-	w := &wireEnd{node: n, id: id, key: c.lastID}
-	n.wires = append(n.wires, w)
+	w := &idleConn{node: n, id: id, key: c.lastID}
+	n.idleConns = append(n.idleConns, w)
 	return w
 }
 
-// acceptWire asks the core of n about the wire of another node, and reports whether n answers with an ack.
-func (c *Cluster) acceptWire(n *Node, opener *wireEnd) bool {
+// acceptIdleConn asks the core of n about the wire of another node, and reports whether n answers with an ack.
+func (c *Cluster) acceptIdleConn(n *Node, opener *idleConn) bool {
 	from := opener.node
-	if !slices.Contains(from.wires, opener) {
+	if !slices.Contains(from.idleConns, opener) {
 		return false // its process has ended
 	}
-	req := wireRequest(from, n)
-	id, path := n.Core.AcceptWire(c.now(n), swim.Opener{Host: from.addr().Addr(), Marked: !n.proxied, SeesMarks: true}, &req)
+	req := idleConnRequest(from, n)
+	id, path := n.Core.AcceptIdleConn(c.now(n), swim.Opener{Host: from.addr().Addr(), Marked: !n.proxied, SeesMarks: true}, &req)
 	opener.path = path
 	if id != 0 {
-		opener.other = c.newWire(n, id)
+		opener.other = c.newIdleConn(n, id)
 		opener.other.other, opener.other.proxy = opener, n.proxied
 	}
 	return id != 0 || path == swim.PathProxied
 }
 
-func wireRequest(from, to *Node) wire.Ping {
+func idleConnRequest(from, to *Node) wire.Ping {
 	return wire.Ping{
 		Node: []byte(to.Name), Want: swim.Opener{Marked: true}.Request(),
 		SourceNode: []byte(from.Name), SourceAddr: from.addr().Addr().AsSlice(), SourcePort: from.port,
 	}
 }
 
-// wireAnswered tells the opener of a wire whether it was answered in time.
-func (c *Cluster) wireAnswered(w *wireEnd, answered bool) {
+// idleConnAnswered tells the opener of a wire whether it was answered in time.
+func (c *Cluster) idleConnAnswered(w *idleConn, answered bool) {
 	n := w.node
-	if !answered || !n.Core.WireOpened(c.now(n), w.id, w.path) {
-		n.Core.WireEnded(c.now(n), w.id, swim.WireLapsed)
-		c.closeWires(n, !answered, func(other *wireEnd) bool { return other == w })
+	if !answered || !n.Core.IdleConnOpened(c.now(n), w.id, w.path) {
+		n.Core.IdleConnEnded(c.now(n), w.id, swim.ConnLapsed)
+		c.closeIdleConns(n, !answered, func(other *idleConn) bool { return other == w })
 	}
 }
 
-// closeWires closes the wires of n that match. broken says that n sends no close notification.
-func (c *Cluster) closeWires(n *Node, broken bool, matches func(*wireEnd) bool) {
-	how := swim.WireLapsed
+// closeIdleConns closes the wires of n that match. broken says that n sends no close notification.
+func (c *Cluster) closeIdleConns(n *Node, broken bool, matches func(*idleConn) bool) {
+	how := swim.ConnLapsed
 	if broken {
-		how = swim.WireClosed
+		how = swim.ConnClosed
 	}
-	for _, w := range n.wires {
+	for _, w := range n.idleConns {
 		if matches(w) && w.other != nil {
 			c.notifyEnd(w.other, how)
 		}
 	}
-	n.wires = slices.DeleteFunc(n.wires, matches)
+	n.idleConns = slices.DeleteFunc(n.idleConns, matches)
 }
 
-// resetWires breaks each wire of n with a probability, in the way that looks most like a crash: a proxy
+// resetIdleConns breaks each wire of n with a probability, in the way that looks most like a crash: a proxy
 // that was not found closes both ends.
-func (c *Cluster) resetWires(n *Node, share float64) {
-	for _, w := range n.wires {
+func (c *Cluster) resetIdleConns(n *Node, share float64) {
+	for _, w := range n.idleConns {
 		if w.other != nil && c.rng.Float64() < share {
-			c.notifyEnd(w, swim.WireClosed)
-			c.notifyEnd(w.other, swim.WireClosed)
+			c.notifyEnd(w, swim.ConnClosed)
+			c.notifyEnd(w.other, swim.ConnClosed)
 		}
 	}
 }
 
 // firewallResets resets each wire of n with a probability. If unseen is true, only the other ends get the resets.
 func (c *Cluster) firewallResets(n *Node, share float64, unseen bool) {
-	for _, w := range n.wires {
+	for _, w := range n.idleConns {
 		if w.other == nil || c.rng.Float64() >= share {
 			continue
 		}
-		c.notifyEnd(w.other, swim.WireReset)
+		c.notifyEnd(w.other, swim.ConnReset)
 		if unseen {
 			c.keepAliveFails(w)
 		} else {
-			c.notifyEnd(w, swim.WireReset)
+			c.notifyEnd(w, swim.ConnReset)
 		}
 	}
 }
@@ -108,17 +108,17 @@ func (c *Cluster) startProxy(n *Node) (die func()) {
 	c.firewallResets(n, 1, false)
 	return func() {
 		n.proxied = false
-		for _, w := range n.wires {
+		for _, w := range n.idleConns {
 			if w.proxy {
-				c.notifyEnd(w, swim.WireClosed)
-				c.notifyEnd(w.other, swim.WireClosed)
+				c.notifyEnd(w, swim.ConnClosed)
+				c.notifyEnd(w.other, swim.ConnClosed)
 			}
 		}
 	}
 }
 
 // notifyEnd tells the node of w that its wire has ended.
-func (c *Cluster) notifyEnd(w *wireEnd, how swim.WireEnding) {
+func (c *Cluster) notifyEnd(w *idleConn, how swim.ConnEnding) {
 	w.ending = how
 	if !c.Net.Close(w.other.node.i, w.node.i, w.key) {
 		c.keepAliveFails(w)
@@ -127,14 +127,14 @@ func (c *Cluster) notifyEnd(w *wireEnd, how swim.WireEnding) {
 
 // keepAliveFails ends a wire with its next keepalive, because its node has not noticed that the other end is gone.
 // If the other host runs again by then, it resets the wire. w may be nil.
-func (c *Cluster) keepAliveFails(w *wireEnd) {
+func (c *Cluster) keepAliveFails(w *idleConn) {
 	if w == nil {
 		return
 	}
 	c.After(time.Duration(c.rng.Int64N(int64(time.Minute))), func() {
-		w.ending = swim.WireLapsed
+		w.ending = swim.ConnLapsed
 		if w.other.node.up {
-			w.ending = swim.WireReset
+			w.ending = swim.ConnReset
 		}
 		if !c.Net.Close(w.other.node.i, w.node.i, w.key) {
 			c.keepAliveFails(w)
@@ -142,10 +142,10 @@ func (c *Cluster) keepAliveFails(w *wireEnd) {
 	})
 }
 
-// wireClosed tells the core of n that a wire has ended, unless n has closed it meanwhile.
-func (c *Cluster) wireClosed(n *Node, key uint64) {
-	if i := slices.IndexFunc(n.wires, func(w *wireEnd) bool { return w.key == key }); i >= 0 {
-		n.Core.WireEnded(c.now(n), n.wires[i].id, n.wires[i].ending)
-		n.wires = slices.Delete(n.wires, i, i+1)
+// idleConnClosed tells the core of n that a wire has ended, unless n has closed it meanwhile.
+func (c *Cluster) idleConnClosed(n *Node, key uint64) {
+	if i := slices.IndexFunc(n.idleConns, func(w *idleConn) bool { return w.key == key }); i >= 0 {
+		n.Core.IdleConnEnded(c.now(n), n.idleConns[i].id, n.idleConns[i].ending)
+		n.idleConns = slices.Delete(n.idleConns, i, i+1)
 	}
 }

@@ -49,7 +49,7 @@ func HasForeignTail(vsn []byte) bool {
 	return len(tail) > 1 || tail[0] == 0 || tail[0] != FlagsOf(vsn)
 }
 
-func (r *Record) Wired() bool { return r.Flags&FlagWires != 0 }
+func (r *Record) AcceptsWires() bool { return r.Flags&FlagWires != 0 }
 
 func (r *Record) ReadsShort() bool { return r.Flags&FlagShort != 0 }
 

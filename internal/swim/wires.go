@@ -6,13 +6,13 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// WireEnding is how a wire has ended.
-type WireEnding uint8
+// ConnEnding is how a wire has ended.
+type ConnEnding uint8
 
 const (
-	WireLapsed WireEnding = iota // after a close notification, or by a timeout, which a host that is only cut off causes too
-	WireReset                    // by a reset: the work of a firewall, of Windows, or of a host that has forgotten the wire
-	WireClosed                   // closed without a close notification, as the kernel does for a process that has died
+	ConnLapsed ConnEnding = iota // after a close notification, or by a timeout, which a host that is only cut off causes too
+	ConnReset                    // by a reset: the work of a firewall, of Windows, or of a host that has forgotten the wire
+	ConnClosed                   // closed without a close notification, as the kernel does for a process that has died
 )
 
 // The end of a wire tells of a process only if the wire leads to that process. A proxy ends its streams
@@ -43,12 +43,12 @@ func (o Opener) Request() []byte {
 	return want
 }
 
-// WirePath is what lies between the two ends of a wire. Its value is sent in Ack.Got.
-type WirePath uint8
+// ConnPath is what lies between the two ends of a wire. Its value is sent in Ack.Got.
+type ConnPath uint8
 
 const (
 	// PathUnchecked: the acceptor has a release that compares nothing, so a proxy may stand in front of it.
-	PathUnchecked WirePath = iota
+	PathUnchecked ConnPath = iota
 	// PathDirect: the wire leads from process to process.
 	PathDirect
 	// PathOtherHost: the same, but the wire comes from another host than the opener announces. Anybody may have opened it.
@@ -58,21 +58,21 @@ const (
 )
 
 // Answer returns Ack.Got for the ack of a wire: the path, and a byte that older releases neither send nor read.
-func (p WirePath) Answer() []byte { return []byte{byte(p), 1} }
+func (p ConnPath) Answer() []byte { return []byte{byte(p), 1} }
 
 // MayHaveMissedMark reports whether an older release, which sees only smaller marks, has answered PathProxied.
-func MayHaveMissedMark(got []byte) bool { return len(got) == 1 && WirePath(got[0]) == PathProxied }
+func MayHaveMissedMark(got []byte) bool { return len(got) == 1 && ConnPath(got[0]) == PathProxied }
 
 // PathOfAnswer reads what Answer has returned.
-func PathOfAnswer(got []byte) WirePath {
-	if len(got) == 0 || WirePath(got[0]) > PathProxied {
+func PathOfAnswer(got []byte) ConnPath {
+	if len(got) == 0 || ConnPath(got[0]) > PathProxied {
 		return PathUnchecked
 	}
-	return WirePath(got[0])
+	return ConnPath(got[0])
 }
 
 // PathOf compares a request with what the acceptor sees.
-func PathOf(seen Opener, req *wire.Ping) WirePath {
+func PathOf(seen Opener, req *wire.Ping) ConnPath {
 	otherHost := seen.Host.IsValid() && seen.Host != AddrPort(req.SourceAddr, 0).Addr()
 	var proxied bool
 	switch want := req.Want; {

@@ -38,9 +38,9 @@ type Settings struct {
 // Outputs carry out the effects of steps. Each is called only if a step has such an effect.
 type Outputs struct {
 	// These run under the lock.
-	CloseWire func(swim.DialID)
-	Watch     func(swim.Watch, swim.WatchEvent)
-	Notices   func([]swim.Notice) (deliver bool)
+	CloseIdleConn func(swim.DialID)
+	Watch         func(swim.Watch, swim.WatchEvent)
+	Notices       func([]swim.Notice) (deliver bool)
 
 	// Deliver follows the unlock if Notices has asked for it.
 	Deliver func()

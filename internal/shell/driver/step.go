@@ -57,7 +57,7 @@ func (d *Driver) applyEffectsLocked(o *outcome) (start bool) {
 		}
 	}
 	for _, id := range o.fx.WiresToClose {
-		d.out.CloseWire(id)
+		d.out.CloseIdleConn(id)
 	}
 	d.notifyRecordFollowers(o.fx.Records)
 	start = len(o.fx.Notices) > 0 && d.out.Notices(o.fx.Notices)

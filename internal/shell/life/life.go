@@ -40,7 +40,7 @@ const (
 //	the reloading of keys                   loops: the same, with a KeySource
 //	joining's call.run                  loops: for each argument and address of a Join
 //	stream's serveStream, each swim.Dial    loops, then workers: for each stream
-//	stream's wireLoop                       wires, then workers: for each open wire
+//	stream's idleConnLoop                       wires, then workers: for each open wire
 //	stream's openStream                     workers: while the transport dials
 //	inbox's deliverNext                     workers: for each event or burst of events
 //	inbox's messageLoop                     workers: while there is something to deliver
@@ -57,15 +57,15 @@ type Life struct {
 	consequence func(method string) string
 	slowQueries atomic.Uint64
 
-	callbacks callGate    // calls of user code in progress
-	loops     wait.Gate   // goroutines that end soon after stop is closed
-	wireLoops wait.Gate   // goroutines that end when their wires have sent a close notification
-	workers   wait.Gate   // goroutines that may be inside user code
-	closing   atomic.Bool // Shutdown has been called
-	ctx       context.Context
-	cancel    context.CancelCauseFunc // ends ctx with ErrShutdown
-	stop      chan struct{}           // closed by Stop when the transport is down
-	done      chan struct{}           // closed when Shutdown is over
+	callbacks     callGate    // calls of user code in progress
+	loops         wait.Gate   // goroutines that end soon after stop is closed
+	idleConnLoops wait.Gate   // goroutines that end when their wires have sent a close notification
+	workers       wait.Gate   // goroutines that may be inside user code
+	closing       atomic.Bool // Shutdown has been called
+	ctx           context.Context
+	cancel        context.CancelCauseFunc // ends ctx with ErrShutdown
+	stop          chan struct{}           // closed by Stop when the transport is down
+	done          chan struct{}           // closed when Shutdown is over
 
 	group     context.Context // a child of ctx
 	stopGroup context.CancelFunc
@@ -133,8 +133,10 @@ func (l *Life) LoopThenWork(f func() (work func())) bool {
 	return l.startThenWork(&l.loops, func() func() { GrowStack(); return f() })
 }
 
-// WireThenWork is LoopThenWork for a wire. f must end with Context, because the transport stays open until then.
-func (l *Life) WireThenWork(f func() (work func())) bool { return l.startThenWork(&l.wireLoops, f) }
+// IdleConnThenWork is LoopThenWork for a wire. f must end with Context, because the transport stays open until then.
+func (l *Life) IdleConnThenWork(f func() (work func())) bool {
+	return l.startThenWork(&l.idleConnLoops, f)
+}
 
 func (l *Life) startThenWork(g *wait.Gate, f func() (work func())) bool {
 	if !g.Enter() {
@@ -177,9 +179,9 @@ func (l *Life) Stop(e Ending) {
 	l.callbacks.Close()
 	e.StopQueues()
 	l.cancel(reason.ErrShutdown)
-	l.wireLoops.Close()
+	l.idleConnLoops.Close()
 	select {
-	case <-l.wireLoops.Empty(): // the close notifications need the transport
+	case <-l.idleConnLoops.Empty(): // the close notifications need the transport
 	case <-e.streamsOverdue():
 	}
 	// Until the transport is closed, the loops read and drop what arrives, because the

@@ -124,7 +124,7 @@ func (s *Streams) serveRequest(conn net.Conn, answer PushPull) (notifyUser func(
 	case wire.TypePing:
 		err = s.answerPing(c)
 	case wire.TypeWire:
-		kept, err = s.acceptWire(c)
+		kept, err = s.acceptIdleConn(c)
 	case wire.TypeUser, wire.TypeLayer:
 		notifyUser, err = s.takeUserMessage(c, kind)
 	case wire.TypePushPull:

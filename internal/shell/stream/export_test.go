@@ -19,7 +19,7 @@ const (
 
 var (
 	EndingOf    = endingOf
-	AbandonWire = abandonWire
+	AbandonWire = abandonIdleConn
 )
 
 func (c *Conn) BytesRead() int             { return c.read }
@@ -31,7 +31,7 @@ func (s *Streams) TakeUserMessage(c *Conn) (func(), error) {
 	return s.takeUserMessage(c, wire.TypeUser)
 }
 func (s *Streams) DialPing(d swim.Dial) error                       { return s.dialPing(d) }
-func (s *Streams) DialForAck(d swim.Dial) (net.Conn, []byte, error) { return s.dialWire(d) }
+func (s *Streams) DialForAck(d swim.Dial) (net.Conn, []byte, error) { return s.dialIdleConn(d) }
 
 // Inbound, PushPulls and LargeFrames count what is in progress on the streams that others opened.
 func (s *Streams) Inbound() int     { return int(s.limits.inbound.Load()) }
@@ -40,14 +40,14 @@ func (s *Streams) LargeFrames() int { return s.limits.large.Len() }
 
 // Wires counts the open wires.
 func (s *Streams) Wires() int {
-	return driver.Get(s.driver, func(*core.Core) int { return len(s.wires) })
+	return driver.Get(s.driver, func(*core.Core) int { return len(s.idleConns) })
 }
 
 // EndWires lets every wire send a close notification.
 func (s *Streams) EndWires() {
 	s.driver.Step(func(*core.Core, time.Time) {
-		for id := range s.wires {
-			s.CloseWire(id)
+		for id := range s.idleConns {
+			s.CloseIdleConn(id)
 		}
 	})
 }

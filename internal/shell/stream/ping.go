@@ -56,7 +56,7 @@ func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err
 		return nil, nil, errNoStreamPing
 	}
 	request := wire.TypePing
-	if d.Kind == swim.DialWire {
+	if d.Kind == swim.DialIdleConn {
 		request = wire.TypeWire
 	}
 	c, err := s.connect(s.life.Context(), d.To, s.driver.SealingFor(d.To), request, mark, timeout)
@@ -71,7 +71,7 @@ func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err
 		SeqNo: d.Seq, Node: wire.Bytes(d.To.Name),
 		SourceAddr: self.Addr, SourcePort: self.Port, SourceNode: wire.Bytes(self.Name),
 	}
-	if d.Kind == swim.DialWire {
+	if d.Kind == swim.DialIdleConn {
 		ping.Want = s.openerOf(conn, conn.LocalAddr()).Request()
 	}
 	message := ping.Append(nil)
@@ -91,8 +91,8 @@ func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err
 	if err == nil {
 		return conn, slices.Clone(ack.Got), nil
 	}
-	if d.Kind == swim.DialWire {
-		abandonWire(conn)
+	if d.Kind == swim.DialIdleConn {
+		abandonIdleConn(conn)
 		return nil, nil, err
 	}
 	conn.Close()

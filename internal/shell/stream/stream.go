@@ -4,7 +4,7 @@
 // has the contents of the first kind, and package envelope encrypts and decrypts the frames.
 //
 //	others open it:       Serve → serveRequest
-//	                           → a PushPull, answerPing, takeUserMessage or acceptWire
+//	                           → a PushPull, answerPing, takeUserMessage or acceptIdleConn
 //	this node opens it:   Ping or OpenWire for the protocol, SendUser for the program, or a push/pull
 //	                           → Connect → dial → Conn.Request
 package stream
@@ -53,13 +53,13 @@ type Streams struct {
 
 	diagnosing atomic.Bool
 
-	limits streamLimits
-	wires  map[swim.DialID]context.CancelFunc // each makes an open wire send a close notification; guarded by the driver's lock
+	limits    streamLimits
+	idleConns map[swim.DialID]context.CancelFunc // each makes an open wire send a close notification; guarded by the driver's lock
 }
 
 // New returns the Streams of a node.
 func New(settings Settings, t Transport, c *envelope.Codec, d *driver.Driver, b *inbox.Inbox, r *report.Reporter, l *life.Life) *Streams {
-	s := &Streams{settings: settings, transport: t, codec: c, driver: d, inbox: b, report: r, life: l, wires: make(map[swim.DialID]context.CancelFunc)}
+	s := &Streams{settings: settings, transport: t, codec: c, driver: d, inbox: b, report: r, life: l, idleConns: make(map[swim.DialID]context.CancelFunc)}
 	s.limits.init()
 	return s
 }

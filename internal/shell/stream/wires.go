@@ -21,43 +21,43 @@ import (
 // A wire is an idle stream whose end tells of a crash. The protocol decides which wires
 // this node has. This file holds their streams:
 //
-//	OpenWire ── ping, as wire.TypeWire ──► acceptWire
+//	OpenWire ── ping, as wire.TypeWire ──► acceptIdleConn
 //	         ◄───── ack, with the path ───
-//	wireLoop ◄─── notification, or none ─► wireLoop
+//	idleConnLoop ◄─── notification, or none ─► idleConnLoop
 
 const (
-	// wireKeepAlive is the time between the TCP keepalives of the node that has opened a wire.
+	// idleConnKeepAlive is the time between the TCP keepalives of the node that has opened a wire.
 	// Balancers and firewalls forget a stream that is idle for four to six minutes. The other node
 	// waits twice as long, so it sends keepalives only when none arrive.
-	wireKeepAlive = time.Minute
+	idleConnKeepAlive = time.Minute
 
 	// closeNotificationTimeout limits the wait for a custom transport to take a close notification. TCP takes it at once.
 	closeNotificationTimeout = 100 * time.Millisecond
 )
 
-var errWireRefused = errors.New("the wire is not from a member, or this node takes no more wires")
+var errIdleConnRefused = errors.New("the wire is not from a member, or this node takes no more wires")
 
 // OpenWire opens the wire that the protocol asks for.
 func (s *Streams) OpenWire(d swim.Dial) {
 	d.Deadline = time.Now().Add(s.settings.Timeout())
-	conn, got, err := s.dialWire(d)
+	conn, got, err := s.dialIdleConn(d)
 	if err != nil {
-		s.driver.Step(func(core *core.Core, now time.Time) { core.WireEnded(now, d.ID, swim.WireLapsed) })
+		s.driver.Step(func(core *core.Core, now time.Time) { core.IdleConnEnded(now, d.ID, swim.ConnLapsed) })
 		return
 	}
 	ctx, cancel := context.WithCancel(s.life.Context())
 	s.driver.Step(func(core *core.Core, now time.Time) {
-		s.wires[d.ID] = cancel
-		if !core.WireOpened(now, d.ID, swim.PathOfAnswer(got)) {
+		s.idleConns[d.ID] = cancel
+		if !core.IdleConnOpened(now, d.ID, swim.PathOfAnswer(got)) {
 			cancel()
 		}
 	})
-	s.keepWire(ctx, d.ID, conn, wireKeepAlive)
+	s.keepIdleConn(ctx, d.ID, conn, idleConnKeepAlive)
 }
 
-// dialWire returns the stream of a wire, and Ack.Got. A member of an older release takes sockets.Mark for a proxy's segment
+// dialIdleConn returns the stream of a wire, and Ack.Got. A member of an older release takes sockets.Mark for a proxy's segment
 // size, so it is asked again with the marks that it sees. Comparing ports instead would miss a proxy that keeps them.
-func (s *Streams) dialWire(d swim.Dial) (net.Conn, []byte, error) {
+func (s *Streams) dialIdleConn(d swim.Dial) (net.Conn, []byte, error) {
 	conn, got, err := s.dialForAck(d, sockets.Mark)
 	for _, mark := range []int{sockets.FormerMarkWithTimestamps, sockets.FormerMark} {
 		if err != nil || !swim.MayHaveMissedMark(got) {
@@ -69,26 +69,26 @@ func (s *Streams) dialWire(d swim.Dial) (net.Conn, []byte, error) {
 	return conn, got, err
 }
 
-// acceptWire answers the request for a wire. If kept is true, the caller must not close the stream.
+// acceptIdleConn answers the request for a wire. If kept is true, the caller must not close the stream.
 //
 // A kept stream has no timeout. Without SealRequired, an outsider can open one with a replayed
 // request. If it comes from another host, its end has no effect while the neighbours' own are open.
 // From the member's own host, the request acts as a reset of that member's connection. An attacker
 // on the path can end a connection or forge its close notification with any policy. A living member
 // answers the pings that follow, and a later crash is noticed by probes.
-func (s *Streams) acceptWire(c *Conn) (kept bool, err error) {
+func (s *Streams) acceptIdleConn(c *Conn) (kept bool, err error) {
 	var req wire.Ping
 	if err := c.Decode(req.Decode); err != nil {
 		return false, fmt.Errorf("failed to decode the request for a wire: %w", err)
 	}
 	from := s.openerOf(c.conn, c.conn.RemoteAddr())
 	var id swim.DialID
-	var path swim.WirePath
+	var path swim.ConnPath
 	var ctx context.Context
 	s.driver.Step(func(core *core.Core, now time.Time) {
-		id, path = core.AcceptWire(now, from, &req)
+		id, path = core.AcceptIdleConn(now, from, &req)
 		if id != 0 {
-			ctx, s.wires[id] = context.WithCancel(s.life.Context())
+			ctx, s.idleConns[id] = context.WithCancel(s.life.Context())
 		}
 	})
 	ack := envelope.Whole(wire.Ack{SeqNo: req.SeqNo, Got: path.Answer()}.Append(nil))
@@ -99,14 +99,14 @@ func (s *Streams) acceptWire(c *Conn) (kept bool, err error) {
 	}
 	if id == 0 {
 		s.report.Meter.ReportDropped(reason.Wire)
-		c.AnswerError(errWireRefused)
+		c.AnswerError(errIdleConnRefused)
 		return false, nil
 	}
 	if c.Send(ack) != nil {
-		s.wireEnded(id, swim.WireLapsed)
+		s.idleConnEnded(id, swim.ConnLapsed)
 		return false, nil
 	}
-	s.keepWire(ctx, id, c.conn, 2*wireKeepAlive)
+	s.keepIdleConn(ctx, id, c.conn, 2*idleConnKeepAlive)
 	return true, nil
 }
 
@@ -122,49 +122,49 @@ func (s *Streams) openerOf(conn net.Conn, end net.Addr) swim.Opener {
 	return o
 }
 
-// keepWire hands the stream of an open wire to wireLoop.
-func (s *Streams) keepWire(ctx context.Context, id swim.DialID, conn net.Conn, keepAlive time.Duration) {
+// keepIdleConn hands the stream of an open wire to idleConnLoop.
+func (s *Streams) keepIdleConn(ctx context.Context, id swim.DialID, conn net.Conn, keepAlive time.Duration) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: keepAlive})
 	}
 	conn.SetDeadline(time.Time{})
-	if !s.life.WireThenWork(func() func() { return s.wireLoop(ctx, id, conn) }) {
+	if !s.life.IdleConnThenWork(func() func() { return s.idleConnLoop(ctx, id, conn) }) {
 		notifyAndClose(conn)
 	}
 }
 
-// wireLoop waits for the end of a wire. keepWire starts it. When ctx ends, it sends a close notification and
+// idleConnLoop waits for the end of a wire. keepIdleConn starts it. When ctx ends, it sends a close notification and
 // ends too; Shutdown waits for it as a wire.
-func (s *Streams) wireLoop(ctx context.Context, id swim.DialID, conn net.Conn) (work func()) {
+func (s *Streams) idleConnLoop(ctx context.Context, id swim.DialID, conn net.Conn) (work func()) {
 	s.reportWires()
 	stop := context.AfterFunc(ctx, func() { notifyAndClose(conn) })
 	n, err := readSome(conn, make([]byte, 1))
 	how := endingOf(err)
 	stop()
 	if n > 0 || ctx.Err() != nil {
-		how = swim.WireLapsed
+		how = swim.ConnLapsed
 	}
 	conn.Close()
-	return func() { s.wireEnded(id, how) } // the step may call the Delegate, which may call Shutdown
+	return func() { s.idleConnEnded(id, how) } // the step may call the Delegate, which may call Shutdown
 }
 
-func (s *Streams) wireEnded(id swim.DialID, how swim.WireEnding) {
+func (s *Streams) idleConnEnded(id swim.DialID, how swim.ConnEnding) {
 	s.driver.Step(func(core *core.Core, now time.Time) {
-		s.wires[id]()
-		delete(s.wires, id)
-		core.WireEnded(now, id, how)
+		s.idleConns[id]()
+		delete(s.idleConns, id)
+		core.IdleConnEnded(now, id, how)
 	})
 	s.reportWires()
 }
 
 func (s *Streams) reportWires() {
 	var open int
-	s.driver.Read(func(*core.Core) { open = len(s.wires) })
+	s.driver.Read(func(*core.Core) { open = len(s.idleConns) })
 	s.report.Meter.Report(meter.Wires, open)
 }
 
-// CloseWire lets a wire send a close notification and end. The caller must hold the driver's lock.
-func (s *Streams) CloseWire(id swim.DialID) { s.wires[id]() }
+// CloseIdleConn lets a wire send a close notification and end. The caller must hold the driver's lock.
+func (s *Streams) CloseIdleConn(id swim.DialID) { s.idleConns[id]() }
 
 // notifyAndClose closes a wire so that the other end does not take it for a crash.
 func notifyAndClose(conn net.Conn) {
@@ -173,9 +173,9 @@ func notifyAndClose(conn net.Conn) {
 	conn.Close()
 }
 
-// abandonWire closes a wire that a slow member may still accept. That member may read the close notification together with
+// abandonIdleConn closes a wire that a slow member may still accept. That member may read the close notification together with
 // the request, and overlook it. So a TCP stream ends with a reset, which is no sign of a crash.
-func abandonWire(conn net.Conn) {
+func abandonIdleConn(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		tcp.SetLinger(0)
 	}
@@ -183,12 +183,12 @@ func abandonWire(conn net.Conn) {
 }
 
 // endingOf says what the error of a read means for a wire.
-func endingOf(err error) swim.WireEnding {
+func endingOf(err error) swim.ConnEnding {
 	switch {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe):
-		return swim.WireClosed
+		return swim.ConnClosed
 	case sockets.Reset(err):
-		return swim.WireReset
+		return swim.ConnReset
 	}
-	return swim.WireLapsed
+	return swim.ConnLapsed
 }

@@ -101,7 +101,7 @@ func TestAbandonedWireIsReset(t *testing.T) {
 	}
 	defer member.Close()
 	stream.AbandonWire(opener)
-	if _, err := io.ReadAll(member); stream.EndingOf(err) != swim.WireReset {
+	if _, err := io.ReadAll(member); stream.EndingOf(err) != swim.ConnReset {
 		t.Errorf("the stream has ended with the error %v", err)
 	}
 }

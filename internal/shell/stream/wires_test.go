@@ -252,13 +252,13 @@ func TestPlannedStopsBreakNoWire(t *testing.T) {
 
 // A host that is only cut off causes timeouts and "no route".
 func TestOnlyTheEndOfTheStreamBreaksAWire(t *testing.T) {
-	for err, want := range map[error]swim.WireEnding{
-		io.EOF:             swim.WireClosed,
-		syscall.ECONNRESET: swim.WireReset, syscall.ECONNABORTED: swim.WireReset, syscall.Errno(10054): swim.WireReset, syscall.Errno(10053): swim.WireReset,
-		syscall.ETIMEDOUT: swim.WireLapsed, syscall.EHOSTUNREACH: swim.WireLapsed, os.ErrDeadlineExceeded: swim.WireLapsed, net.ErrClosed: swim.WireLapsed,
+	for err, want := range map[error]swim.ConnEnding{
+		io.EOF:             swim.ConnClosed,
+		syscall.ECONNRESET: swim.ConnReset, syscall.ECONNABORTED: swim.ConnReset, syscall.Errno(10054): swim.ConnReset, syscall.Errno(10053): swim.ConnReset,
+		syscall.ETIMEDOUT: swim.ConnLapsed, syscall.EHOSTUNREACH: swim.ConnLapsed, os.ErrDeadlineExceeded: swim.ConnLapsed, net.ErrClosed: swim.ConnLapsed,
 	} {
 		err := &net.OpError{Op: "read", Err: err}
-		if got := stream.EndingOf(err); got != want || sockets.ClosedByPeer(err) != (want != swim.WireLapsed) {
+		if got := stream.EndingOf(err); got != want || sockets.ClosedByPeer(err) != (want != swim.ConnLapsed) {
 			t.Errorf("%v: ending %v, want %v; closed by the peer: %v", err, got, want, sockets.ClosedByPeer(err))
 		}
 	}
@@ -320,7 +320,7 @@ func TestWireSendsACloseNotificationBeforeItIsDialedAgain(t *testing.T) {
 		}
 		m := nodetest.Start(t, c)
 		to := &swim.Node{Name: "b", Addr: net.IP{127, 0, 0, 1}, Port: 1}
-		_, _, err := streamsOf(m).DialForAck(swim.Dial{Kind: swim.DialWire, Seq: 1, To: to.Endpoint(), Deadline: time.Now().Add(time.Second)})
+		_, _, err := streamsOf(m).DialForAck(swim.Dial{Kind: swim.DialIdleConn, Seq: 1, To: to.Endpoint(), Deadline: time.Now().Add(time.Second)})
 		synctest.Wait()
 		if got := notifications.Load(); err != nil || got != 2 {
 			t.Errorf("%d close notifications, want 2; %v", got, err)

@@ -130,7 +130,7 @@ type Core struct {
 	log          probeLog
 
 	// Crashes.
-	wires       wiring
+	wires       idleConns
 	crashChecks crashChecks
 
 	// The targets of gossip.

@@ -25,7 +25,7 @@ import (
 //
 // Only witnesses decide this early. The other members hear an ordinary accusation and an ordinary
 // verdict, and run their final probe. Any sign of life ends a crash check. An update of metadata is
-// no sign of life, because gossip may bring it after the crash: see brokenWireCounts.
+// no sign of life, because gossip may bring it after the crash: see brokenConnApplies.
 
 const (
 	// maxCrashChecks is how many crash checks a node has at the same time. A node that finds this
@@ -107,18 +107,18 @@ func (c *Core) startCrashCheck(now time.Time, m *member, broken bool) {
 	a.schedule(c, now)
 }
 
-// brokenWireCounts reports whether a broken wire to m still counts when an update brings this
+// brokenConnApplies reports whether a broken wire to m still counts when an update brings this
 // incarnation of m. The wire counts during the crash check and for CrashCheckTime after the verdict, if
 // metadata changes can explain the higher incarnation. An incarnation that is PreemptiveRefuteStep or more
 // ahead comes from a call-out or a new process, and shows that m lives.
-func (c *Core) brokenWireCounts(now time.Time, m *member, incarnation uint32) bool {
+func (c *Core) brokenConnApplies(now time.Time, m *member, incarnation uint32) bool {
 	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.PreemptiveRefuteStep {
 		return false
 	}
 	if a := c.crashChecks.about(m); a != nil && a.broken {
 		return true
 	}
-	return detailsOf(m).wireBroke && c.table.StateAge(now, m) < c.p.CrashCheckTime()
+	return detailsOf(m).connBroke && c.table.StateAge(now, m) < c.p.CrashCheckTime()
 }
 
 // resumeCrashCheck starts a crash check of the new incarnation of m. The evidence against the
@@ -160,7 +160,7 @@ func (c *Core) witnessesNeeded() int { return min(2, c.table.Live()-1) }
 
 // declareDue returns from when on the crash check may declare the member dead. ok is false while
 // witnesses are missing. The last of them must have been known for long enough that the member
-// can call out: see countBrokenWire.
+// can call out: see recordBrokenConn.
 func (a *crashCheck) declareDue(p *swim.Params) (due time.Time, ok bool) {
 	sp := detailsOf(a.member).suspicion
 	if !a.witness || sp == nil || sp.witnessedAt.IsZero() {
@@ -178,7 +178,7 @@ func (a *crashCheck) refuteTime() time.Duration { return a.timeout * 3 / 4 }
 // enough. While the crash check lasts, it pings the member again.
 func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
-	silenceMisleads := a.paused || c.health.CPUStarved() || c.crashChecks.wiresAreReset(now)
+	silenceMisleads := a.paused || c.health.CPUStarved() || c.crashChecks.tooManyFalseAlarms(now)
 	silenceIsEvidence := a.refusals > 0 || !silenceMisleads
 	if silent >= max(c.p.CrashCheckTime(), crashCheckTimeouts*a.timeout) || c.health.WithinIsolationTimeout(now) {
 		if !silenceIsEvidence || !a.declareCrashed(c, now) {
@@ -261,9 +261,9 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 		a.schedule(c, now)
 	}
 	// Without a broken wire of its own, this node may depend on another's verdict: see declareCrashed.
-	ownWireBroke := a != nil && a.broken
+	ownConnBroke := a != nil && a.broken
 	awaitsFinalProbe := sp.finalProbe == nil && sp.allowsFinalProbe(&c.p)
-	if !ownWireBroke && len(sp.witnesses) == 1 && awaitsFinalProbe {
+	if !ownConnBroke && len(sp.witnesses) == 1 && awaitsFinalProbe {
 		sp.requestDeadAt = now.Add(max(c.finalProbeTimeout(m), c.p.RestartTolerance) + c.ackTimeout(m)/2)
 		c.setSuspicionTimer(now, m)
 	}
@@ -284,7 +284,7 @@ func (c *Core) requestDeadMsg(now time.Time, m *member) {
 	}
 	sp.requestDeadAt = time.Time{}
 	question := wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(sp.witnesses[0]), Ended: true}
-	for _, to := range c.table.Pick(deadMsgRequests, c.rng, func(o *member) bool { return o.Record().Wired() && c.isUsablePeer(now, o) }) {
+	for _, to := range c.table.Pick(deadMsgRequests, c.rng, func(o *member) bool { return o.Record().AcceptsWires() && c.isUsablePeer(now, o) }) {
 		c.sendWithPing(to, question.Append(c.fx.Buf), c.pings.newSeq())
 	}
 }
@@ -381,13 +381,13 @@ func (a *crashCheck) onAck(c *Core, now time.Time, _ *swim.Message) {
 	at := c.crashChecks.falseAt[:]
 	at[copy(at, at[1:])] = now
 	c.trace(swim.TraceEvent{Kind: swim.TraceFalseAlarm, Node: a.member.Name()})
-	if c.crashChecks.wiresAreReset(now) {
+	if c.crashChecks.tooManyFalseAlarms(now) {
 		c.trace(swim.TraceEvent{Kind: swim.TraceWiresReset})
 	}
 }
 
-// wiresAreReset reports whether there have been too many false alarms lately.
-func (all *crashChecks) wiresAreReset(now time.Time) bool {
+// tooManyFalseAlarms reports whether there have been too many false alarms lately.
+func (all *crashChecks) tooManyFalseAlarms(now time.Time) bool {
 	return now.Sub(all.falseAt[0]) < falseAlarmTime
 }
 
@@ -432,7 +432,7 @@ func (a *crashCheck) onDialed(c *Core, now time.Time, result dialResult) {
 		// The stream was answered and the packet was not, so a firewall may reject this node. The
 		// wire counts twice, because a member that looks around can be the second witness.
 		if a.broken && a.refusals == 0 {
-			c.countBrokenWire(now, a.member)
+			c.recordBrokenConn(now, a.member)
 		}
 	case dialRefused:
 		a.becomeWitness(c, now)

@@ -144,7 +144,7 @@ func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 
 // streamAfter returns how long a final probe waits for an ack before it tries a stream.
 func (l *finalProbe) streamAfter(c *Core) time.Duration {
-	if detailsOf(l.member).suspicion.declaredDead && l.member.Record().Wired() && l.streamAt.IsZero() {
+	if detailsOf(l.member).suspicion.declaredDead && l.member.Record().AcceptsWires() && l.streamAt.IsZero() {
 		return l.earlyStream(c)
 	}
 	return l.timeout / 2
@@ -202,7 +202,7 @@ func (c *Core) shortenFinalProbe(now time.Time, sp *suspicion) {
 	if l == nil || !sp.declaredDead {
 		return
 	}
-	if !sp.refused || !l.member.Record().Wired() {
+	if !sp.refused || !l.member.Record().AcceptsWires() {
 		c.timers.Set(now, &sp.timer, swim.MaxTime(l.began.Add(l.timeout), sp.earliestRemoteDead(&c.p)))
 		return
 	}

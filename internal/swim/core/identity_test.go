@@ -284,8 +284,8 @@ func (k *keyedCore) settle() {
 		}
 	}
 	for _, d := range fx.Dials {
-		if d.Kind == swim.DialWire {
-			c.WireEnded(k.now, d.ID, swim.WireLapsed)
+		if d.Kind == swim.DialIdleConn {
+			c.IdleConnEnded(k.now, d.ID, swim.ConnLapsed)
 		} else {
 			c.Dialed(k.now, d.ID, false)
 		}

@@ -28,7 +28,7 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 	c.heal.PlanSeeds(now)
 	c.setHealTimer(now)
 	c.endCrashChecks()
-	c.wires.close(c.fx, func(*wireEnd) bool { return true })
+	c.wires.close(c.fx, func(*idleConn) bool { return true })
 	if c.self == nil {
 		return 0
 	}

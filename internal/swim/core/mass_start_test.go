@@ -28,8 +28,8 @@ func TestStarvedNodeOpensAWireToALastingNeighbour(t *testing.T) {
 		s, now := laggingCore(lag, announcingFlags)
 		addLikeSelf(s, now, "wired", 100)
 		rounds := 0
-		for ; rounds < 100 && !slices.ContainsFunc(s.fx.Dials, func(d swim.Dial) bool { return d.Kind == swim.DialWire }); rounds++ {
-			s.tendWires(now)
+		for ; rounds < 100 && !slices.ContainsFunc(s.fx.Dials, func(d swim.Dial) bool { return d.Kind == swim.DialIdleConn }); rounds++ {
+			s.maintainConns(now)
 		}
 		if rounds != want {
 			t.Errorf("a lag of %v: the wire is opened in round %d, want %d", lag, rounds, want)

@@ -24,7 +24,7 @@ type details struct {
 	hidden     bool            // users are not told about the member
 	unverified bool            // read with Core.heard
 	shared     bool            // other members have these details too: see setUnverified
-	wireBroke  bool            // a wire had broken when this node declared the member dead: see brokenWireCounts
+	connBroke  bool            // a wire had broken when this node declared the member dead: see brokenConnApplies
 	pinged     bool            // the member is unheard and has got a ping: see checkReachability
 	mayBeSlow  bool            // its last ack took over ProbeTimeout, or it has refuted since: see recheckRoundTrip
 }

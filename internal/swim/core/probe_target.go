@@ -21,7 +21,7 @@ func (c *Core) probeRound(now, due time.Time) {
 	}
 	c.timers.Set(now, &c.rounds[roundProbe], next)
 	c.catchUp(now)
-	c.tendWires(now)
+	c.maintainConns(now)
 	c.forwardFailures(now)
 	c.refutePreemptively(now)
 	c.repairBroadcasts(now)

@@ -91,10 +91,10 @@ func (r *protocolRunner) run(c script.Command) string {
 			req.Want = swim.Opener{Port: uint16(r.num(c, "port", port)), Marked: mark != "none"}.Request()
 		}
 		seen := swim.Opener{Host: endpointOf(c.Arg("host", c.Args[0])).Addr.Addr(), Port: 7946, Marked: mark == "seen", SeesMarks: mark != "unknown"}
-		id, path := r.s.AcceptWire(r.now, seen, &req)
-		fmt.Fprintf(&r.out, "wire %d%s\n", id, map[swim.WirePath]string{swim.PathProxied: ", proxied"}[path])
+		id, path := r.s.AcceptIdleConn(r.now, seen, &req)
+		fmt.Fprintf(&r.out, "wire %d%s\n", id, map[swim.ConnPath]string{swim.PathProxied: ", proxied"}[path])
 	case "ended":
-		r.s.WireEnded(r.now, swim.DialID(r.num(c, "id", "1")), map[string]swim.WireEnding{"farewell": swim.WireLapsed, "reset": swim.WireReset, "closed": swim.WireClosed}[c.Arg("by", "closed")])
+		r.s.IdleConnEnded(r.now, swim.DialID(r.num(c, "id", "1")), map[string]swim.ConnEnding{"farewell": swim.ConnLapsed, "reset": swim.ConnReset, "closed": swim.ConnClosed}[c.Arg("by", "closed")])
 	case "sendfailed":
 		r.s.SendFailed(r.now, r.num(c, "seq", "1"))
 	case "update":
@@ -340,7 +340,7 @@ func (r *protocolRunner) effects(prefix string) {
 		if d.Kind == swim.DialPing {
 			line("stream %d to %s: ping seq=%d by %.3fs", d.ID, d.To.Name, d.Seq, d.Deadline.Sub(protocolStart).Seconds())
 		} else {
-			kind := map[swim.DialKind]string{swim.DialPushPull: "push/pull", swim.DialHeal: "join again", swim.DialSeed: "join a seed", swim.DialWire: "wire"}[d.Kind]
+			kind := map[swim.DialKind]string{swim.DialPushPull: "push/pull", swim.DialHeal: "join again", swim.DialSeed: "join a seed", swim.DialIdleConn: "wire"}[d.Kind]
 			if d.Peek {
 				kind += ", if it is ours"
 			}

@@ -100,7 +100,7 @@ func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
 }
 
 // mayBeSuccessor reports whether this node may be about to refute the crash of an earlier process. Then it skips
-// incarnations, because the witnesses must not take its metadata for a late update: see brokenWireCounts and SuccessorStep.
+// incarnations, because the witnesses must not take its metadata for a late update: see brokenConnApplies and SuccessorStep.
 func (c *Core) mayBeSuccessor(now time.Time) bool {
 	return c.own.suspectedAt.IsZero() && c.justStarted(now) && c.keepsWires()
 }

@@ -111,11 +111,11 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	old := m.Record()
 	flags := swim.FlagsOf(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
-	resume := metaChanged && flags&swim.FlagWires != 0 && c.brokenWireCounts(now, m, a.Incarnation)
+	resume := metaChanged && flags&swim.FlagWires != 0 && c.brokenConnApplies(now, m, a.Incarnation)
 	c.endChecks(now, m)
 	returned := c.heal.ReconnectsAt(a.Node, swim.AddrPort(a.Addr, port)) // then it has answered before
 	c.takeIncarnation(now, m, a)
-	if old.Wired() && (old.State != swim.Alive || !metaChanged) {
+	if old.AcceptsWires() && (old.State != swim.Alive || !metaChanged) {
 		c.wires.recordRefutation(now, m)
 	}
 	sameStatus := old.State == swim.Alive && !metaChanged && flags == old.Flags
@@ -177,8 +177,8 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 // endChecks ends whatever doubts that m is alive: a broken wire, a crash check, a suspicion and a
 // leave check.
 func (c *Core) endChecks(now time.Time, m *member) {
-	if detailsOf(m).wireBroke {
-		editDetails(m, func(r details) details { r.wireBroke = false; return r })
+	if detailsOf(m).connBroke {
+		editDetails(m, func(r details) details { r.connBroke = false; return r })
 	}
 	c.endCrashCheck(m)
 	c.suspicionEnded(now, m, false)

@@ -26,7 +26,7 @@ func (c *Core) declareDead(now time.Time, m *member, crashed bool) {
 		c.queueDead(now, m, c.p.Name)
 	}
 	if a := c.crashChecks.about(m); a != nil && a.broken {
-		editDetails(m, func(r details) details { r.wireBroke = true; return r })
+		editDetails(m, func(r details) details { r.connBroke = true; return r })
 	}
 	c.endCrashCheck(m)
 	c.suspicionEnded(now, m, true)

@@ -39,17 +39,17 @@ const (
 	maxPreemptiveRefutes = 2
 
 	// The end of a wire starts no crash check within 1/justRefutedDivisor of the shortest ack
-	// timeout after a refutation: see WireEnded.
+	// timeout after a refutation: see IdleConnEnded.
 	justRefutedDivisor = 10
 )
 
-// wireEnd is this node's end of a wire.
-type wireEnd struct {
+// idleConn is this node's end of a wire.
+type idleConn struct {
 	member *member
 	at     netip.AddrPort // the address of member when the wire was made
 	id     swim.DialID    // 0 during a pause
 	since  time.Time      // when the wire was opened; zero while it is not open
-	path   swim.WirePath  // during a pause, that of the last attempt
+	path   swim.ConnPath  // during a pause, that of the last attempt
 
 	refuted  time.Time // when this node last read a refutation of the member
 	accepted bool      // the member has opened the wire
@@ -60,25 +60,27 @@ type wireEnd struct {
 }
 
 // current reports whether the member is still where the wire leads.
-func (w *wireEnd) current() bool { return !w.member.Gone() && w.member.Addr() == w.at }
+func (w *idleConn) current() bool { return !w.member.Gone() && w.member.Addr() == w.at }
 
 // unproven reports whether anybody may have opened the wire in the name of the member.
-func (w *wireEnd) unproven() bool { return w.accepted && w.path == swim.PathOtherHost }
+func (w *idleConn) unproven() bool { return w.accepted && w.path == swim.PathOtherHost }
 
-// wiring holds the wires of a node.
-type wiring struct {
-	ends    []*wireEnd
-	broken  []brokenWire // the last maxAccepted
+// idleConns holds the wires of a node.
+type idleConns struct {
+	ends    []*idleConn
+	broken  []brokenConn // the last maxAccepted
 	refutes int          // in this round of probes
 }
 
-type brokenWire struct {
+type brokenConn struct {
 	member *member
 	at     time.Time
 }
 
 // keepsWires reports whether this node opens and accepts wires.
-func (c *Core) keepsWires() bool { return c.self != nil && c.self.Record().Wired() && !c.leaving }
+func (c *Core) keepsWires() bool {
+	return c.self != nil && c.self.Record().AcceptsWires() && !c.leaving
+}
 
 // The two directions in the order of ranks.
 const (
@@ -92,7 +94,7 @@ func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*mem
 	self := c.table.Position(c.self)
 	size := c.table.Len()
 	for i := 1; i < size && n > 0; i++ {
-		if m := c.table.At(self + size + direction*i); m.Record().Wired() && !m.Gone() && c.isVerified(now, m) {
+		if m := c.table.At(self + size + direction*i); m.Record().AcceptsWires() && !m.Gone() && c.isVerified(now, m) {
 			dst = append(dst, c.table.Own(m))
 			n--
 		}
@@ -107,7 +109,7 @@ func (c *Core) hasAliveNeighbour(now time.Time, m *member) bool {
 		for i, n := 1, c.p.Wires; i < size && n > 0; i++ {
 			next := c.table.After(m, size+direction*i)
 			replaced := next.Gone() && c.table.StateAge(now, next) > c.p.ProbeInterval
-			if next.Record().Wired() && !replaced {
+			if next.Record().AcceptsWires() && !replaced {
 				if next.State() == swim.Alive {
 					return true
 				}
@@ -118,23 +120,23 @@ func (c *Core) hasAliveNeighbour(now time.Time, m *member) bool {
 	return false
 }
 
-// tendWires closes the wires that are no longer needed, and opens one that is missing. It runs
+// maintainConns closes the wires that are no longer needed, and opens one that is missing. It runs
 // in each round of probes, so members that come and go cause few streams.
-func (c *Core) tendWires(now time.Time) {
+func (c *Core) maintainConns(now time.Time) {
 	if !c.keepsWires() {
 		return
 	}
 	c.wires.refutes = 0
 	wanted := c.neighbours(make([]*member, 0, swim.MaxWires), now, following, c.p.Wires)
-	c.wires.close(c.fx, func(w *wireEnd) bool {
+	c.wires.close(c.fx, func(w *idleConn) bool {
 		toFormerNeighbour := !w.accepted && !slices.Contains(wanted, w.member)
 		return !w.current() || toFormerNeighbour
 	})
-	var missing *wireEnd
+	var missing *idleConn
 	for _, m := range wanted {
-		w := c.wires.find(func(w *wireEnd) bool { return w.member == m && !w.accepted })
+		w := c.wires.find(func(w *idleConn) bool { return w.member == m && !w.accepted })
 		if w == nil {
-			w = &wireEnd{member: m, at: m.Addr(), delayLeft: starvedDialDelay}
+			w = &idleConn{member: m, at: m.Addr(), delayLeft: starvedDialDelay}
 			c.wires.ends = append(c.wires.ends, w)
 		}
 		if w.delay == 0 && !c.health.CPUStarved() {
@@ -147,11 +149,11 @@ func (c *Core) tendWires(now time.Time) {
 	}
 	if missing != nil {
 		missing.id = c.newDialID()
-		c.fx.Dials = append(c.fx.Dials, swim.Dial{ID: missing.id, Kind: swim.DialWire, To: missing.member.Endpoint(), Seq: c.pings.newSeq()})
+		c.fx.Dials = append(c.fx.Dials, swim.Dial{ID: missing.id, Kind: swim.DialIdleConn, To: missing.member.Endpoint(), Seq: c.pings.newSeq()})
 	}
 }
 
-func (ws *wiring) find(matches func(*wireEnd) bool) *wireEnd {
+func (ws *idleConns) find(matches func(*idleConn) bool) *idleConn {
 	if i := slices.IndexFunc(ws.ends, matches); i >= 0 {
 		return ws.ends[i]
 	}
@@ -159,8 +161,8 @@ func (ws *wiring) find(matches func(*wireEnd) bool) *wireEnd {
 }
 
 // close forgets the wires that match, and asks the shell for a close notification on the open ones.
-func (ws *wiring) close(fx *swim.Effects, matches func(*wireEnd) bool) {
-	ws.ends = slices.DeleteFunc(ws.ends, func(w *wireEnd) bool {
+func (ws *idleConns) close(fx *swim.Effects, matches func(*idleConn) bool) {
+	ws.ends = slices.DeleteFunc(ws.ends, func(w *idleConn) bool {
 		unwanted := matches(w)
 		if unwanted && !w.since.IsZero() {
 			fx.WiresToClose = append(fx.WiresToClose, w.id)
@@ -169,10 +171,10 @@ func (ws *wiring) close(fx *swim.Effects, matches func(*wireEnd) bool) {
 	})
 }
 
-// WireOpened says that the member has answered the request of a DialWire. If it returns false, the
+// IdleConnOpened says that the member has answered the request of a DialIdleConn. If it returns false, the
 // wire is of no use, and the shell must send a close notification.
-func (c *Core) WireOpened(now time.Time, id swim.DialID, path swim.WirePath) (keep bool) {
-	w := c.wires.find(func(w *wireEnd) bool { return w.id == id })
+func (c *Core) IdleConnOpened(now time.Time, id swim.DialID, path swim.ConnPath) (keep bool) {
+	w := c.wires.find(func(w *idleConn) bool { return w.id == id })
 	if w == nil {
 		return false
 	}
@@ -183,16 +185,16 @@ func (c *Core) WireOpened(now time.Time, id swim.DialID, path swim.WirePath) (ke
 	return path != swim.PathProxied
 }
 
-// AcceptWire handles the request for a wire. from is what this node sees of the other end.
-// AcceptWire returns the ID of the wire, or 0 to refuse it. The opener must learn the path if the wire is
+// AcceptIdleConn handles the request for a wire. from is what this node sees of the other end.
+// AcceptIdleConn returns the ID of the wire, or 0 to refuse it. The opener must learn the path if the wire is
 // accepted or proxied.
 //
 // A member behind a NAT, or with several interfaces, connects from another host than it
 // announces. Its wire is accepted, because the member learns from it when this node crashes.
 // But that wire starts no crash check here, and never takes the place of another one.
-func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim.DialID, swim.WirePath) {
+func (c *Core) AcceptIdleConn(now time.Time, from swim.Opener, req *wire.Ping) (swim.DialID, swim.ConnPath) {
 	m := c.table.Find(req.SourceNode)
-	w := &wireEnd{member: m, at: swim.AddrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
+	w := &idleConn{member: m, at: swim.AddrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
 	fromOtherMember := m != nil && m != c.self && w.current()
 	if !c.keepsWires() || string(req.Node) != c.p.Name || !fromOtherMember {
 		return 0, swim.PathUnchecked
@@ -203,7 +205,7 @@ func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim
 		return 0, w.path
 	case swim.PathDirect:
 		full := c.wires.accepted() == maxAccepted
-		c.wires.close(c.fx, func(old *wireEnd) bool {
+		c.wires.close(c.fx, func(old *idleConn) bool {
 			replaced := old.accepted && old.member == m
 			makesRoom := full && old.unproven()
 			return replaced || makesRoom
@@ -218,7 +220,7 @@ func (c *Core) AcceptWire(now time.Time, from swim.Opener, req *wire.Ping) (swim
 	return w.id, w.path
 }
 
-func (ws *wiring) accepted() (n int) {
+func (ws *idleConns) accepted() (n int) {
 	for _, w := range ws.ends {
 		if w.accepted {
 			n++
@@ -227,9 +229,9 @@ func (ws *wiring) accepted() (n int) {
 	return n
 }
 
-// WireEnded says that a wire has ended, or could not be opened.
-func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
-	w := c.wires.find(func(w *wireEnd) bool { return w.id == id })
+// IdleConnEnded says that a wire has ended, or could not be opened.
+func (c *Core) IdleConnEnded(now time.Time, id swim.DialID, how swim.ConnEnding) {
+	w := c.wires.find(func(w *idleConn) bool { return w.id == id })
 	if w == nil {
 		return
 	}
@@ -243,26 +245,26 @@ func (c *Core) WireEnded(now time.Time, id swim.DialID, how swim.WireEnding) {
 	w.id = 0
 	w.since = time.Time{}
 	w.delayLeft = w.delay
-	c.wires.close(c.fx, func(other *wireEnd) bool { return other == w && w.accepted })
-	if how == swim.WireLapsed || !established || !w.current() {
+	c.wires.close(c.fx, func(other *idleConn) bool { return other == w && w.accepted })
+	if how == swim.ConnLapsed || !established || !w.current() {
 		return
 	}
-	if w.unproven() && !c.missesWireOf(now, w.member) {
+	if w.unproven() && !c.lacksConnFrom(now, w.member) {
 		return // probably somebody else opened it in the member's name
 	}
-	c.countBrokenWire(now, w.member)
+	c.recordBrokenConn(now, w.member)
 	// After a pause, this node may read a new process's refutation just before it sees the old
 	// process's wire end. That end must start no crash check.
 	// So a crash within milliseconds after a refutation may be detected only after the suspicion timeout.
 	justRefuted := now.Sub(w.refuted) < c.p.ShortestAckTimeout()/justRefutedDivisor
 	provenPath := w.path != swim.PathUnchecked && !w.unproven()
-	if how == swim.WireClosed && provenPath && !justRefuted {
+	if how == swim.ConnClosed && provenPath && !justRefuted {
 		c.startCrashCheck(now, w.member, true)
 	}
 }
 
-// recordRefutation records on the wires to m that m has refuted: see WireEnded.
-func (ws *wiring) recordRefutation(now time.Time, m *member) {
+// recordRefutation records on the wires to m that m has refuted: see IdleConnEnded.
+func (ws *idleConns) recordRefutation(now time.Time, m *member) {
 	for _, w := range ws.ends {
 		if w.member == m {
 			w.refuted = now
@@ -270,19 +272,19 @@ func (ws *wiring) recordRefutation(now time.Time, m *member) {
 	}
 }
 
-// missesWireOf reports whether m should have opened a wire to this node, and none is open. Otherwise
+// lacksConnFrom reports whether m should have opened a wire to this node, and none is open. Otherwise
 // an unproven wire that has ended was probably a non-member's, and is no reason to call out.
-func (c *Core) missesWireOf(now time.Time, m *member) bool {
-	return c.wires.find(func(w *wireEnd) bool { return w.accepted && w.member == m }) == nil &&
+func (c *Core) lacksConnFrom(now time.Time, m *member) bool {
+	return c.wires.find(func(w *idleConn) bool { return w.accepted && w.member == m }) == nil &&
 		slices.Contains(c.neighbours(nil, now, preceding, c.p.Wires), m)
 }
 
-// countBrokenWire notes that the wire to m has broken, and schedules refuteToNeighbours. The
+// recordBrokenConn notes that the wire to m has broken, and schedules refuteToNeighbours. The
 // delay lets the neighbours notice their broken wires first. Otherwise they would accuse the new
 // incarnation. Their verdict waits longer: see declareDue.
-func (c *Core) countBrokenWire(now time.Time, m *member) {
+func (c *Core) recordBrokenConn(now time.Time, m *member) {
 	w := &c.wires
-	w.broken = append(w.broken[max(0, len(w.broken)+1-maxAccepted):], brokenWire{m, now})
+	w.broken = append(w.broken[max(0, len(w.broken)+1-maxAccepted):], brokenConn{m, now})
 	if !c.rounds[roundPreemptiveRefute].Scheduled() && c.p.Has(swim.MechCallOut) {
 		c.timers.Set(now, &c.rounds[roundPreemptiveRefute], now.Add(c.p.ShortestAckTimeout()/2))
 	}
@@ -299,7 +301,7 @@ func (c *Core) countBrokenWire(now time.Time, m *member) {
 // this node is listed again within about a second. RestartTolerance hides such an outage.
 func (c *Core) refuteToNeighbours(now time.Time) {
 	w := &c.wires
-	w.broken = slices.DeleteFunc(w.broken, func(b brokenWire) bool {
+	w.broken = slices.DeleteFunc(w.broken, func(b brokenConn) bool {
 		a := c.crashChecks.about(b.member)
 		sp := detailsOf(b.member).suspicion
 		refuses := a != nil && a.refusals > 0
