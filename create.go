@@ -121,7 +121,7 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	m.inbox.AwaitEvents(context.Background(), 0, 0) // for as long as NotifyJoin takes
 	log.Write(logs.Protection, conf.protection(m.channel.MutualTLS))
 	conf.checkProtection(log, m.channel.MutualTLS)
-	m.examiner().publish()
+	m.diagnoser().publish()
 	// The loops begin after Start, because before it this node could not answer.
 	m.life.Loop(func() { packet.Serve(m.reader, transport.PacketCh()) })
 	m.life.Loop(func() { m.streams.Serve(transport.StreamCh(), m.pushPull.Answer) })
@@ -229,7 +229,7 @@ func (m *Memberlist) outputs() driver.Outputs {
 	watches := m.own.watches
 	slot := m.channel
 	return driver.Outputs{
-		Problems:      m.examiner().publish,
+		Problems:      m.diagnoser().publish,
 		CloseIdleConn: streams.CloseIdleConn,
 		Watch:         func(w swim.Watch, e swim.WatchEvent) { watches[w].queue.Push(e) },
 		Notices:       nodeInbox.Notices,
@@ -243,7 +243,7 @@ func (m *Memberlist) outputs() driver.Outputs {
 			lifecycle.LoopThenWork(func() (notifyUser func()) {
 				switch dial.Kind {
 				case swim.DialIdleConn:
-					streams.OpenWire(dial)
+					streams.OpenIdleConn(dial)
 				case swim.DialPing:
 					streams.Ping(dial)
 				case swim.DialSeed:

@@ -223,7 +223,7 @@ func TestShutdownWithEverythingInFlight(t *testing.T) {
 		// Two callbacks still block. No other callback starts after Shutdown has
 		// returned.
 		if left := testkit.Goroutines(); strings.Count(left, "goroutine ") == 0 ||
-			nodetest.CallsIn(left, (*driver.Driver).Run, (*pushpull.Exchanger).Dial, (*joining.Joiner).Retry, (*stream.Streams).Ping, (*stream.Streams).OpenWire) > 0 {
+			nodetest.CallsIn(left, (*driver.Driver).Run, (*pushpull.Exchanger).Dial, (*joining.Joiner).Retry, (*stream.Streams).Ping, (*stream.Streams).OpenIdleConn) > 0 {
 			t.Errorf("after Shutdown:\n%s", left)
 		}
 		close(release)

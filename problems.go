@@ -45,8 +45,8 @@ func (s Status) Problems() (all []Problem) {
 	return all
 }
 
-// examiner has the parts of a node that know of its problems.
-type examiner struct {
+// diagnoser has the parts of a node that know of its problems.
+type diagnoser struct {
 	life     *life.Life
 	report   *report.Reporter
 	driver   *driver.Driver
@@ -55,20 +55,20 @@ type examiner struct {
 	identity *identity.Identity // may be nil
 }
 
-// examination reads them once, for the fields of Status and the signs of problems.
-type examination struct {
-	examiner
+// diagnosis reads them once, for the fields of Status and the signs of problems.
+type diagnosis struct {
+	diagnoser
 	status Status
 	signs  []problem.Sign
 }
 
-func (m *Memberlist) examiner() examiner {
-	return examiner{life: m.life, report: m.report, driver: m.driver, inbox: m.inbox, keys: m.keySource, identity: m.identity}
+func (m *Memberlist) diagnoser() diagnoser {
+	return diagnoser{life: m.life, report: m.report, driver: m.driver, inbox: m.inbox, keys: m.keySource, identity: m.identity}
 }
 
 // run returns the problems, and the fields of Status that tell of them.
-func (parts examiner) run() (Status, []problem.Sign) {
-	e := examination{examiner: parts}
+func (parts diagnoser) run() (Status, []problem.Sign) {
+	e := diagnosis{diagnoser: parts}
 	var c core.Condition
 	e.driver.Read(func(s *core.Core) { c = s.Condition(time.Now()) })
 	refused := e.driver.CutOffBySealing()
@@ -96,7 +96,7 @@ func (parts examiner) run() (Status, []problem.Sign) {
 }
 
 // publish brings the log and the metrics up to date.
-func (parts examiner) publish() {
+func (parts diagnoser) publish() {
 	status, problems := parts.run()
 	if status.Health > 0 && parts.life.Closing() { // the global sink outlives the node
 		parts.report.Meter.Report(meter.HealthScore, 0)
@@ -104,13 +104,13 @@ func (parts examiner) publish() {
 	parts.report.Problems(problems)
 }
 
-func (e *examination) add(k *problem.Kind, text string) { e.addAfter(0, k, text) }
+func (e *diagnosis) add(k *problem.Kind, text string) { e.addAfter(0, k, text) }
 
-func (e *examination) addAfter(minDuration time.Duration, k *problem.Kind, text string) {
+func (e *diagnosis) addAfter(minDuration time.Duration, k *problem.Kind, text string) {
 	e.signs = append(e.signs, problem.Sign{Kind: k, Text: text, Patience: minDuration})
 }
 
-func (e *examination) membership(c *core.Condition) {
+func (e *diagnosis) membership(c *core.Condition) {
 	s := &e.status
 	switch {
 	case c.Refused:
@@ -143,7 +143,7 @@ type seedFacts struct {
 // seeds compares the cluster with the seeds, which say who should be in it now. A member that they do not name is
 // history. So are the addresses of a single Join once it has succeeded, because the next rollout replaces them,
 // unless all of them have fallen silent.
-func (e *examination) seeds(c *core.Condition) {
+func (e *diagnosis) seeds(c *core.Condition) {
 	s := &e.status
 	s.NoSeed = c.NoSeed
 	joinErr := e.report.JoinError()
@@ -164,7 +164,7 @@ func (e *examination) seeds(c *core.Condition) {
 }
 
 // readSeeds collects the facts. joinErr is the error of the last join.
-func (e *examination) readSeeds(c *core.Condition, joinErr error) (f seedFacts) {
+func (e *diagnosis) readSeeds(c *core.Condition, joinErr error) (f seedFacts) {
 	for _, at := range c.OnOtherNetworks {
 		c.Listed[at] = !e.report.Seeds.Refuses(at)
 	}
@@ -182,7 +182,7 @@ func (e *examination) readSeeds(c *core.Condition, joinErr error) (f seedFacts) 
 }
 
 // missingMembers names the first cause that explains why nodes are missing from the cluster.
-func (e *examination) missingMembers(c *core.Condition, f seedFacts) {
+func (e *diagnosis) missingMembers(c *core.Condition, f seedFacts) {
 	s := &e.status
 	firstJoinFailed := f.isNew && s.JoinError != ""
 	mayBeRollout := !c.NoSeed && !f.absent.Split && !f.absent.Overdue
@@ -204,7 +204,7 @@ func (e *examination) missingMembers(c *core.Condition, f seedFacts) {
 // network looks for faults of packets, and then of streams. It skips what another problem explains:
 // refused or unread packets, answers that go to the owner of the name, and a lack of sockets all
 // look like faults of the network. For refused see security.
-func (e *examination) network(c *core.Condition, refused []string) {
+func (e *diagnosis) network(c *core.Condition, refused []string) {
 	missesPackets := len(refused) > 0 || e.status.Blocked != "" || c.NameOwner != nil
 	explained := e.status.Alone || missesPackets
 	if !explained {
@@ -223,15 +223,15 @@ const unreachedProbes = 12
 
 // packets names one cause, because each of them has the signs of those below it. It reports whether that cause
 // would explain faults of streams too.
-func (e *examination) packets(c *core.Condition) (explainsStreams bool) {
+func (e *diagnosis) packets(c *core.Condition) (explainsStreams bool) {
 	s := &e.status
-	unreached := !c.Deaf && c.OnlyStreams && !e.report.Connections.ReachedWithin(unreachedProbes*c.ProbeInterval)
+	unreached := !c.Isolated && c.OnlyStreams && !e.report.Connections.ReachedWithin(unreachedProbes*c.ProbeInterval)
 	s.Unreachable = unreached && e.report.RecentlySuspected() // readiness probes use this field, so it needs more evidence
 	switch {
 	case c.Loss.Percent > 0:
 		e.add(problem.PacketLoss, "it "+Evidence{Kind: EvidenceLossy, From: human.Name(c.Loss.By), N: c.Loss.Percent}.String()+", so other members list it as failed")
 		return true
-	case c.Deaf:
+	case c.Isolated:
 		e.addAfter(problem.Glitch, problem.Isolated, "it receives nothing from any member")
 		return true
 	case unreached:
@@ -247,7 +247,7 @@ func (e *examination) packets(c *core.Condition) (explainsStreams bool) {
 	return c.Unlisted
 }
 
-func (e *examination) streams(c *core.Condition) {
+func (e *diagnosis) streams(c *core.Condition) {
 	switch blocked, syncs := e.report.Connections.Findings(); {
 	case blocked != "":
 		e.add(problem.TCPBlocked, blocked)
@@ -261,7 +261,7 @@ func (e *examination) streams(c *core.Condition) {
 }
 
 // security takes the members whose version of the encryption this node refuses.
-func (e *examination) security(refused []string) {
+func (e *diagnosis) security(refused []string) {
 	var warnings []string
 	warn := func(k *problem.Kind, text string) {
 		warnings = append(warnings, text)

@@ -177,7 +177,7 @@ func TestHistoryGoesToTheNearestNeighbourThatAnswers(t *testing.T) {
 	}
 	n := 0
 	for i := range time.Duration(digestTries + 1) {
-		n += spansTo(start.Add((i+1)*digestPause), second)
+		n += spansTo(start.Add((i+1)*digestInterval), second)
 	}
 	if n < 200 {
 		t.Errorf("it gets %d when the first one stays silent", n)

@@ -6,9 +6,9 @@ import "time"
 // sender's outbox. A node gives up the quick pace while a peer has a window more than itself. Then
 // its own outbox grows, and so on up to the senders, whose Send fails.
 //
-//	a peer's outbox is a window fuller   fullPause    230 KB a second
-//	a peer's Receive is far behind       fullPause
-//	a peer has not acknowledged lately   fullPause
+//	a peer's outbox is a window fuller   normalInterval    230 KB a second
+//	a peer's Receive is far behind       normalInterval
+//	a peer has not acknowledged lately   normalInterval
 //	otherwise                            quickInterval   1 MB a second
 //
 // No pace is slower, so no member can push the others below 200 packets a second. The outbox of a
@@ -31,25 +31,25 @@ const (
 	longBacklog = 8000
 )
 
-// pace is how quickly full packets leave the outbox.
-type pace uint8
+// sendRate is how quickly full packets leave the outbox.
+type sendRate uint8
 
 const (
-	normalPace pace = iota
-	quickPace
+	normalRate sendRate = iota
+	quickRate
 )
 
 const (
-	quickInterval = time.Millisecond
-	fullPause     = 5 * time.Millisecond
+	quickInterval  = time.Millisecond
+	normalInterval = 5 * time.Millisecond
 )
 
-// pause returns the time between two full packets.
-func (p pace) pause() time.Duration {
-	if p == quickPace {
+// interval returns the time between two full packets.
+func (p sendRate) interval() time.Duration {
+	if p == quickRate {
 		return quickInterval
 	}
-	return fullPause
+	return normalInterval
 }
 
 // queuedForAck returns the length of the queue that an ack reports.
@@ -60,10 +60,10 @@ func (c *core) queuedForAck() uint64 {
 	return uint64(c.outbox.waiting.all)
 }
 
-// setPace chooses the pace of the outbox, and asks for the acks that the next choice needs.
-func (c *core) setPace(now time.Time) {
+// setRate chooses the pace of the outbox, and asks for the acks that the next choice needs.
+func (c *core) setRate(now time.Time) {
 	o := &c.outbox
-	isBusy := o.waiting.all >= c.room && now.Sub(o.last) < max(fullPause, 2*o.pace.pause())
+	isBusy := o.waiting.all >= c.room && now.Sub(o.last) < max(normalInterval, 2*o.rate.interval())
 	isQuick := len(c.peers) > 0
 	for _, p := range c.peers {
 		isFuller := p.queued > uint64(o.waiting.all)+window
@@ -73,8 +73,8 @@ func (c *core) setPace(now time.Time) {
 			c.sendDigest(now, p, false)
 		}
 	}
-	o.pace = normalPace
+	o.rate = normalRate
 	if isQuick {
-		o.pace = quickPace
+		o.rate = quickRate
 	}
 }

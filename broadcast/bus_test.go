@@ -311,7 +311,7 @@ func TestTransportThatBlocksForOneMemberDelaysNoOther(t *testing.T) {
 		m := c.join(c.create("s", func(conf *memberlist.Config) { conf.Transport = stuck{conf.Transport.(*memberlisttest.Transport)} }))
 		for range 2 * maxWrites {
 			c.must(m.Send(nil))
-			time.Sleep(batchPause)
+			time.Sleep(batchInterval)
 		}
 		if got := c.members[0].Stats().Received; got != 2*maxWrites || m.Stats().NotWritten == 0 {
 			t.Errorf("%d messages have arrived; %+v", got, m.Stats())

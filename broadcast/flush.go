@@ -20,7 +20,7 @@ const confirmTime = 2 * time.Second
 func (b *Bus) Flush(ctx context.Context) error {
 	b.mu.Lock()
 	records, last := b.core.outbox.pushed, b.core.own.last
-	b.core.hurry()
+	b.core.expedite()
 	b.mu.Unlock()
 	wake(b.input)
 	err := b.await(ctx, func() bool { return b.core.outbox.taken() >= records && !b.writes.holds(records) })
@@ -57,7 +57,7 @@ func (b *Bus) await(ctx context.Context, condition func() bool) error {
 			return context.Cause(ctx)
 		case <-b.ended:
 			return memberlist.ErrShutdown
-		case <-time.After(fullPause):
+		case <-time.After(normalInterval):
 		}
 	}
 }

@@ -115,7 +115,7 @@ func TestIgnoringTargetIsAskedAgainAfterAChange(t *testing.T) {
 		if sends {
 			c.send(now, nil)
 		}
-		now = now.Add(ignoredPause)
+		now = now.Add(ignoredInterval)
 		c.sendDigests(now)
 		if asked := p.sent.Equal(now); asked != (i == 0 || sends) {
 			t.Errorf("round %d: gets a digest: %v", i, asked)
@@ -126,8 +126,8 @@ func TestIgnoringTargetIsAskedAgainAfterAChange(t *testing.T) {
 func TestFlushAsksAPeerThatHasIgnoredDigests(t *testing.T) {
 	c, now := coreThatSent()
 	p := c.peers[0]
-	p.tookDigest, p.unanswered, p.due = true, probeTries, now.Add(ignoredPause)
-	c.hurry()
+	p.tookDigest, p.unanswered, p.due = true, probeTries, now.Add(ignoredInterval)
+	c.expedite()
 	c.sendDigests(now)
 	if !p.sent.Equal(now) {
 		t.Error("the peer gets no digest")

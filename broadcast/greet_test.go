@@ -10,7 +10,7 @@ func TestCopiesOfAGreetingAreSecondsApart(t *testing.T) {
 	for want, leaves := range map[string]bool{"[0s 2s 4s 6s]": false, "[0s]": true} {
 		c, start := coreThatSent()
 		c.step(start)
-		start = start.Add(tickPause / 2)
+		start = start.Add(tickInterval / 2)
 		c.greet(start, c.peers[0].node)
 		if leaves {
 			c.setMembers(start, nil, nil)

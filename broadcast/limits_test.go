@@ -35,7 +35,7 @@ func TestOnlyFullPacketsStayQuickAfterABurst(t *testing.T) {
 	for _, tt := range []struct {
 		sent, waiting int
 		pause         time.Duration
-	}{{1, 99, fullPause}, {burst, 99, batchPause}, {burst, 100, fullPause}} {
+	}{{1, 99, normalInterval}, {burst, 99, batchInterval}, {burst, 100, normalInterval}} {
 		var o outbox
 		for range tt.sent {
 			o.push(start, recordOfSize(20), false)

@@ -58,7 +58,7 @@ const (
 	recentLosses = 9
 
 	// Each tick has a round. After quickRounds without a claim, there is one in each idleInterval.
-	quickRounds = int(repairTime / tickPause)
+	quickRounds = int(repairTime / tickInterval)
 )
 
 func newOffers() offers { return offers{complete: map[string]uint64{}} }
@@ -90,7 +90,7 @@ func (o *offers) tokenFor(now time.Time, to *memberlist.Node, random func(int) i
 }
 
 func (o *offers) expire(now time.Time) {
-	o.open = slices.DeleteFunc(o.open, func(open offer) bool { return now.Sub(open.sent) >= patience })
+	o.open = slices.DeleteFunc(o.open, func(open offer) bool { return now.Sub(open.sent) >= maxTransitTime })
 }
 
 // claim closes the offer with that token, and returns where it went, or nil.
@@ -117,7 +117,7 @@ func (c *core) hasOffer(now time.Time) bool {
 // flushes each message must not wait each time.
 // So Flush does not wait if they have not answered the recent messages either.
 func (c *core) expectsClaim() bool {
-	rounds := int(confirmTime / tickPause)
+	rounds := int(confirmTime / tickInterval)
 	if c.offers.claimant != "" {
 		rounds = quickRounds
 	}

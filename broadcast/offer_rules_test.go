@@ -28,7 +28,7 @@ func pass(now time.Time, from, to *core) {
 // offersIn sends a message in each tick of a minute, and counts the packets to each member.
 func offersIn(c *core, minute time.Duration) map[string]int {
 	packets := map[string]int{}
-	for at := minute * time.Minute; at < (minute+1)*time.Minute; at += tickPause {
+	for at := minute * time.Minute; at < (minute+1)*time.Minute; at += tickInterval {
 		c.send(start.Add(at), nil)
 		for _, s := range c.step(start.Add(at)) {
 			packets[s.to] += len(s.packets)
@@ -64,7 +64,7 @@ func TestOffersGoOnAfterAConfirmation(t *testing.T) {
 	c.send(start, nil)
 	c.step(start)
 	clear(c.unconfirmed.made)
-	if due, _ := c.next(); due.Sub(start) != tickPause || len(c.step(due)) == 0 {
+	if due, _ := c.next(); due.Sub(start) != tickInterval || len(c.step(due)) == 0 {
 		t.Errorf("no offer in the next tick, which comes after %v", due.Sub(start))
 	}
 }
@@ -73,7 +73,7 @@ func TestMemberThatLacksNothingGetsNoOffer(t *testing.T) {
 	c, peer := coreThatHasLost("me", "peer"), coreThatHasLost("peer", "me")
 	c.send(start, nil)
 	var packets []int
-	for at := time.Duration(0); at < keepTime; at += tickPause {
+	for at := time.Duration(0); at < keepTime; at += tickInterval {
 		now := start.Add(at)
 		c.sendOffers(now)
 		if len(c.sends) == 0 {
@@ -102,7 +102,7 @@ func TestClaimIsExpectedForLongerOnceALostMemberHasAnswered(t *testing.T) {
 		c.setMembers(start, nodesNamed("me"), nodesNamed("me"))
 		c.send(start, nil)
 		var waited time.Duration
-		for ; c.expectsClaim() && waited < keepTime; waited += tickPause {
+		for ; c.expectsClaim() && waited < keepTime; waited += tickInterval {
 			c.sendOffers(start.Add(waited))
 		}
 		if waited != want {
@@ -185,8 +185,8 @@ func TestClaimNeedsAFreshToken(t *testing.T) {
 		after      time.Duration
 		want       int
 	}{
-		"in time":       {0, patience - 1, 1},
-		"late":          {0, patience, 0},
+		"in time":       {0, maxTransitTime - 1, 1},
+		"late":          {0, maxTransitTime, 0},
 		"another token": {1, 0, 0},
 	} {
 		c := coreThatHasLost("me", "offered", "named")

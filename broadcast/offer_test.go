@@ -133,7 +133,7 @@ func TestFlushEndsWhenALostMemberHasTheMessage(t *testing.T) {
 		began := time.Now()
 		c.must(m.Send(nil))
 		c.must(m.Flush(c.t.Context()))
-		if took := time.Since(began); took > 2*tickPause {
+		if took := time.Since(began); took > 2*tickInterval {
 			c.t.Errorf("Flush took %v", took)
 		}
 		c.expect(c.members[1], "m0:", "")

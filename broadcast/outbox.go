@@ -20,13 +20,13 @@ const (
 	maxBacklog  = 16 * busyBacklog
 
 	// Full packets leave at the pace of the outbox. Others leave at once after a quiet time, up to burst of them, and then
-	// every batchPause, so that steady messages share packets.
-	batchPause = 200 * time.Millisecond
-	burst      = 8
+	// every batchInterval, so that steady messages share packets.
+	batchInterval = 200 * time.Millisecond
+	burst         = 8
 
 	// A process that wakes late makes up for up to maxOverdue packets of the normal pace. So it keeps
 	// that pace although a CPU limit stops it for most of every 100 ms. Of the quick pace it makes up
-	// only for the last fullPause, because on a busy CPU longer bursts exceed maxWrites. Digests and
+	// only for the last normalInterval, because on a busy CPU longer bursts exceed maxWrites. Digests and
 	// acks are then dropped too, and the cluster stays slow.
 	maxOverdue = 20
 )
@@ -40,8 +40,8 @@ type outbox struct {
 	urgent    uint64    // that many of the first records do not wait for others
 	last      time.Time // of the last packet
 	slot      time.Time // when the last packet would have left if the process were never late
-	busyUntil time.Time // moves on by batchPause with each packet
-	pace      pace
+	busyUntil time.Time // moves on by batchInterval with each packet
+	rate      sendRate
 }
 
 // cost counts bytes.
@@ -49,7 +49,7 @@ type cost struct{ all, own int }
 
 func (o *outbox) push(now time.Time, r *record, isOwn bool) {
 	if o.waiting.all < maxPacket { // a quiet time leaves nothing to make up for
-		o.slot = swim.MaxTime(o.slot, now.Add(-fullPause))
+		o.slot = swim.MaxTime(o.slot, now.Add(-normalInterval))
 	}
 	c := cost{all: len(r.encode(now))}
 	if isOwn {
@@ -69,9 +69,9 @@ func (o *outbox) expedite() { o.urgent = o.pushed }
 
 // due returns when the next packet may leave, if there are records.
 func (o *outbox) due(room int) (time.Time, bool) {
-	due := o.slot.Add(o.pace.pause())
+	due := o.slot.Add(o.rate.interval())
 	mayWait := o.waiting.all < room && o.taken() >= o.urgent
-	if affordable := o.busyUntil.Add(-(burst - 1) * batchPause); mayWait && affordable.After(due) {
+	if affordable := o.busyUntil.Add(-(burst - 1) * batchInterval); mayWait && affordable.After(due) {
 		due = affordable
 	}
 	return due, len(o.records) > 0
@@ -86,15 +86,15 @@ func (o *outbox) take(now time.Time, room int) []byte {
 	}
 	clear(o.records[:n])
 	o.records, o.costs = o.records[n:], o.costs[n:]
-	interval := o.pace.pause()
-	if now.Sub(o.slot) > fullPause {
-		interval = fullPause
+	interval := o.rate.interval()
+	if now.Sub(o.slot) > normalInterval {
+		interval = normalInterval
 	}
-	o.slot = swim.MaxTime(o.slot, now.Add(-maxOverdue*fullPause)).Add(interval)
+	o.slot = swim.MaxTime(o.slot, now.Add(-maxOverdue*normalInterval)).Add(interval)
 	if o.slot.After(now) {
 		o.slot = now
 	}
 	o.last = now
-	o.busyUntil = now.Add(min(max(0, o.busyUntil.Sub(now))+batchPause, burst*batchPause))
+	o.busyUntil = now.Add(min(max(0, o.busyUntil.Sub(now))+batchInterval, burst*batchInterval))
 	return packet
 }

@@ -32,10 +32,10 @@ func TestPaceIsQuickWhileThePeersKeepUp(t *testing.T) {
 func TestPaceFollowsTheFullestPeer(t *testing.T) {
 	for name, row := range map[string]struct {
 		above uint64 // how many bytes more than this node the first peer has queued
-		want  pace
+		want  sendRate
 	}{
-		"a window": {above: window, want: quickPace},
-		"more":     {above: window + 1, want: normalPace},
+		"a window": {above: window, want: quickRate},
+		"more":     {above: window + 1, want: normalRate},
 	} {
 		c, now := coreThatSent()
 		c.sendDigests(now)
@@ -45,9 +45,9 @@ func TestPaceFollowsTheFullestPeer(t *testing.T) {
 		ack := fullAck(c, c.peers[0])
 		ack.queued = uint64(c.outbox.waiting.all) + row.above
 		c.handleAck(now, ack)
-		c.setPace(now)
-		if c.outbox.pace != row.want {
-			t.Errorf("%s: a pause of %v, want %v", name, c.outbox.pace.pause(), row.want.pause())
+		c.setRate(now)
+		if c.outbox.rate != row.want {
+			t.Errorf("%s: a pause of %v, want %v", name, c.outbox.rate.interval(), row.want.interval())
 		}
 	}
 }
@@ -55,8 +55,8 @@ func TestPaceFollowsTheFullestPeer(t *testing.T) {
 func TestQuickPaceNeedsARecentAckOfEachPeer(t *testing.T) {
 	c, now := coreThatSent()
 	isQuick := func(at time.Time) bool {
-		c.setPace(at)
-		return c.outbox.pace == quickPace
+		c.setRate(at)
+		return c.outbox.rate == quickRate
 	}
 	c.sendDigests(now)
 	for _, p := range c.peers {
@@ -97,13 +97,13 @@ func TestBusyCPUCausesNoLongBurstAtTheQuickPace(t *testing.T) {
 		}
 		c.step(now)
 		o := &c.outbox
-		o.pace = quickPace
+		o.rate = quickRate
 		before := o.taken()
 		now = now.Add(late)
 		for due, _ := o.due(c.room); !due.After(now); due, _ = o.due(c.room) {
 			o.take(now, c.room)
 		}
-		least := uint64(late / fullPause)
+		least := uint64(late / normalInterval)
 		if got := o.taken() - before; got < least || got > most {
 			t.Errorf("%d packets leave at once after %v, want %d to %d", got, late, least, most)
 		}

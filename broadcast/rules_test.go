@@ -87,7 +87,7 @@ func TestRulesForSilentPeers(t *testing.T) {
 	c, now := coreThatSent()
 	for range 30 {
 		c.sendDigests(now)
-		now = now.Add(digestPause)
+		now = now.Add(digestInterval)
 	}
 	for i, p := range c.peers {
 		if c.isBehind(p) != p.isNeighbour {

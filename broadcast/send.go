@@ -26,7 +26,7 @@ func (b *Bus) sendLoop() {
 			if hasChanged {
 				b.setMembers(layer.Members(b.list), b.list.RunningMembers())
 			}
-			if hasChanged || time.Since(lostRead) >= tickPause { // Forget and HealTimeout cause no change
+			if hasChanged || time.Since(lostRead) >= tickInterval { // Forget and HealTimeout cause no change
 				lostRead = time.Now()
 				b.readLost()
 			}

@@ -52,7 +52,7 @@ func TestWhichMessagesAreRepeated(t *testing.T) {
 	} {
 		c := coreWithLargeMessages(row.messages)
 		if row.flushes {
-			c.hurry()
+			c.expedite()
 		}
 		for range 3 {
 			c.resend(start.Add(row.age))

@@ -18,8 +18,8 @@ const (
 	problemLasts = 2 * sourceTime
 )
 
-// note takes the error of one call of the source, or nil.
-func (s *sourceFailure) note(problems *problem.List, err error, alone bool) {
+// observe takes the error of one call of the source, or nil.
+func (s *sourceFailure) observe(problems *problem.List, err error, alone bool) {
 	const origin = "source of seeds"
 	s.since = cmp.Or(s.since, time.Now())
 	kind, timeout := problem.NoSeed, sourceFailureTimeout

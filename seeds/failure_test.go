@@ -15,7 +15,7 @@ func TestOneAnswerOfTheSourceRestartsThePatience(t *testing.T) {
 		var s sourceFailure
 		var problems problem.List
 		for i, err := range []error{io.EOF, nil, io.EOF, io.EOF} {
-			s.note(&problems, err, true)
+			s.observe(&problems, err, true)
 			if got := problems.IsRaised(problem.JoinFailed); got != (i == 3) {
 				t.Errorf("after call %d: raised is %v", i, got)
 			}

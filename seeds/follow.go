@@ -22,7 +22,7 @@ const (
 	defaultInterval = 13 * time.Second
 
 	// The pauses grow by their length with each crowd of host names, because each needs a look-up.
-	crowd = 32
+	namesPerSlowdown = 32
 
 	// joiners is how many members, on average, join a missing address in one usual pause without
 	// checking it first. A frozen node serves their joins together when it wakes.
@@ -137,12 +137,12 @@ func (f *follower) round(ctx context.Context) (interval time.Duration, err error
 	if err != nil {
 		return 0, err
 	}
-	f.failure.note(layer.Of(f.list).Problems, failure, f.list.NumMembers() <= 1)
+	f.failure.observe(layer.Of(f.list).Problems, failure, f.list.NumMembers() <= 1)
 	f.readiness.RecordLookups(failure)
 	f.remember(isMember)
 	f.names = len(slices.DeleteFunc(slices.Clone(f.listed), func(arg string) bool { return !resolve.IsName(arg) }))
 	missing := f.due(isMember)
-	due := f.takeTurns(missing)
+	due := f.chooseJoins(missing)
 	f.wasMember = isMember
 	batch := slices.Concat(due, f.readiness.Balancers(f.list.NumMembers(), isMember))
 	batch = batch[:min(len(batch), atOnce)]
@@ -202,11 +202,11 @@ func (f *follower) hasNewAddress(isMember map[string]bool) bool {
 }
 
 // slowdown returns the factor by which host names lengthen the pauses.
-func (f *follower) slowdown() int { return 1 + f.names/crowd }
+func (f *follower) slowdown() int { return 1 + f.names/namesPerSlowdown }
 
-// takeTurns returns the due addresses that this node joins without a check in this round.
+// chooseJoins returns the due addresses that this node joins without a check in this round.
 // A new address is always tried, because the source of no other member may name it.
-func (f *follower) takeTurns(due []string) (own []string) {
+func (f *follower) chooseJoins(due []string) (own []string) {
 	members := f.list.NumMembers()
 	for _, address := range due {
 		isNew := f.known[address].IsZero() && !f.wasMember[address]

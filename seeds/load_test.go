@@ -46,7 +46,7 @@ func TestFewMembersJoinAMissingSeed(t *testing.T) {
 				"new":              {want: members},
 				"lost":             {wasMember: true, want: min(members, 5)},
 				"tried":            {tried: time.Now().Add(-time.Hour), want: min(members, 5)},
-				"with rare rounds": {wasMember: true, names: 3 * crowd, want: min(members, 20)},
+				"with rare rounds": {wasMember: true, names: 3 * namesPerSlowdown, want: min(members, 20)},
 			} {
 				f := newFollower(list, nil)
 				f.names = row.names
@@ -54,7 +54,7 @@ func TestFewMembersJoinAMissingSeed(t *testing.T) {
 				joins := 0
 				for range rounds * members {
 					f.known[seed] = row.tried
-					joins += len(f.takeTurns([]string{seed}))
+					joins += len(f.chooseJoins([]string{seed}))
 				}
 				if want := rounds * row.want; joins < want*8/10 || joins > want*12/10 {
 					t.Errorf("%s, among %d: %d joins, want about %d", name, members, joins, want)

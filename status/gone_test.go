@@ -36,7 +36,7 @@ func TestCollectorKeepsTheLatestDepartedMembersInLittleMemory(t *testing.T) {
 		before := liveHeap()
 		for i := range maxGone + 1000 {
 			for _, state := range []memberlist.NodeStateType{memberlist.StateAlive, memberlist.StateLeft} {
-				s.Publish(s.note(&memberlist.Node{Name: fmt.Sprintf("pod-%04d", i), Addr: net.IPv4(10, 1, 0, byte(i)), Meta: []byte("\xff\x81\xa4role\xa3web"), State: state}))
+				s.Publish(s.recordMember(&memberlist.Node{Name: fmt.Sprintf("pod-%04d", i), Addr: net.IPv4(10, 1, 0, byte(i)), Meta: []byte("\xff\x81\xa4role\xa3web"), State: state}))
 			}
 			time.Sleep(time.Microsecond)
 		}
@@ -56,7 +56,7 @@ func TestDepartedMembersDoNotSlowTheCollector(t *testing.T) {
 		defer s.Close()
 		for i := range 1000 {
 			for _, state := range []memberlist.NodeStateType{memberlist.StateAlive, memberlist.StateLeft} {
-				s.note(&memberlist.Node{Name: fmt.Sprint("pod-", i), Addr: net.IPv4(10, 1, 0, byte(i)), State: state})
+				s.recordMember(&memberlist.Node{Name: fmt.Sprint("pod-", i), Addr: net.IPv4(10, 1, 0, byte(i)), State: state})
 			}
 		}
 		time.Sleep(10 * time.Second)

@@ -87,7 +87,7 @@ func (r *reporter) started(conf *Config, encrypted bool) {
 
 func (r *reporter) loop() {
 	for second := time.Tick(time.Second); r.driver.sleep(r.driver.toReport, second); {
-		var events []core.Note
+		var events []core.Event
 		var dropped int
 		r.driver.step(func(c *core.Core) {
 			events, dropped = c.Events()
@@ -98,7 +98,7 @@ func (r *reporter) loop() {
 			}
 		})
 		for _, n := range events {
-			r.note(n)
+			r.logEvent(n)
 		}
 		dropped += int(r.dropped.Swap(0))
 		if dropped > 0 {
@@ -110,7 +110,7 @@ func (r *reporter) loop() {
 	r.gauges(r.status())
 }
 
-func (r *reporter) note(n core.Note) {
+func (r *reporter) logEvent(n core.Event) {
 	switch n.Kind {
 	case core.NewView:
 		args := []any{"number", n.Change.Number, "leader", n.Change.Leader}

@@ -65,7 +65,7 @@ func TestOverdueJobsAreLoggedOnceForEachDrain(t *testing.T) {
 }
 
 func TestEventsOfTheCoreAreLogged(t *testing.T) {
-	for want, n := range map[string]core.Note{
+	for want, n := range map[string]core.Event{
 		"standby=[b] active=[c]": {Kind: core.NewView, Change: viewstatus.Change{Standby: []string{"b"}, Active: []string{"c"}}},
 		"lost its lease":         {Kind: core.Lapsed},
 		"may run twice":          {Kind: core.Lapsed, Keys: []string{"k"}},
@@ -76,7 +76,7 @@ func TestEventsOfTheCoreAreLogged(t *testing.T) {
 		"name=old":               {Kind: core.TooOld, Name: "old"},
 	} {
 		r, log := loggingReporter()
-		r.note(n)
+		r.logEvent(n)
 		lines := strings.Split(strings.TrimSpace(log.String()), "\n")
 		if !strings.Contains(lines[len(lines)-1], want) {
 			t.Errorf("the last line lacks %q: %s", want, log)

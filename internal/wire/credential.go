@@ -117,9 +117,9 @@ func WithoutSignature(vsn []byte) []byte {
 	return vsn
 }
 
-// ForNewcomer returns the version bytes for a node that does not know the member. Without a certificate, the
+// ForNewMember returns the version bytes for a node that does not know the member. Without a certificate, the
 // signature would prove nothing to that node.
-func ForNewcomer(vsn []byte) []byte {
+func ForNewMember(vsn []byte) []byte {
 	if c, _ := CredentialOf(vsn); c.Signature != nil && c.Certificate == nil {
 		return WithoutSignature(vsn)
 	}

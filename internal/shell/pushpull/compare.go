@@ -20,15 +20,15 @@ import (
 // protocol decides what the messages contain. This file carries the
 // messages, and adds the user states:
 //
-//	dialer:     DialComparison → askState → converse
+//	dialer:     DialDeltaSync → askState → converse
 //	listener:   Answer → serveDeltaSync → answerStep
 //
 // The user states travel with the hello and its answer. If the hello has only a digest of the dialer's state, they
 // travel with the answer and the give, and only if the digests differ. The Delegate gets a state when the
 // comparison is settled. Otherwise whole tables follow, and bring the states again.
 
-// DialComparison is dialTables for a swim.Dial with Compare.
-func (e *Exchanger) DialComparison(d swim.Dial) (notifyUser func(), err error) {
+// DialDeltaSync is dialTables for a swim.Dial with Compare.
+func (e *Exchanger) DialDeltaSync(d swim.Dial) (notifyUser func(), err error) {
 	var delta core.DeltaSync
 	var digest []byte
 	hello := func() envelope.Message {

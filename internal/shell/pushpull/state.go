@@ -104,7 +104,7 @@ func (s *tableState) trimCredentials(request *Remote) {
 		case e.Node.State != swim.Alive, len(has) == 0, has[e.Node.Name] == e.Incarnation:
 			s.versions[i] = wire.Credential{}.Into(vsn)
 		case has[e.Node.Name] == 0:
-			s.versions[i] = wire.ForNewcomer(vsn)
+			s.versions[i] = wire.ForNewMember(vsn)
 		}
 	}
 }

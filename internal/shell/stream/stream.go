@@ -5,7 +5,7 @@
 //
 //	others open it:       Serve → serveRequest
 //	                           → a PushPull, answerPing, takeUserMessage or acceptIdleConn
-//	this node opens it:   Ping or OpenWire for the protocol, SendUser for the program, or a push/pull
+//	this node opens it:   Ping or OpenIdleConn for the protocol, SendUser for the program, or a push/pull
 //	                           → Connect → dial → Conn.Request
 package stream
 

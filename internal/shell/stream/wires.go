@@ -21,7 +21,7 @@ import (
 // A wire is an idle stream whose end tells of a crash. The protocol decides which wires
 // this node has. This file holds their streams:
 //
-//	OpenWire ── ping, as wire.TypeWire ──► acceptIdleConn
+//	OpenIdleConn ── ping, as wire.TypeWire ──► acceptIdleConn
 //	         ◄───── ack, with the path ───
 //	idleConnLoop ◄─── notification, or none ─► idleConnLoop
 
@@ -37,8 +37,8 @@ const (
 
 var errIdleConnRefused = errors.New("the wire is not from a member, or this node takes no more wires")
 
-// OpenWire opens the wire that the protocol asks for.
-func (s *Streams) OpenWire(d swim.Dial) {
+// OpenIdleConn opens the wire that the protocol asks for.
+func (s *Streams) OpenIdleConn(d swim.Dial) {
 	d.Deadline = time.Now().Add(s.settings.Timeout())
 	conn, got, err := s.dialIdleConn(d)
 	if err != nil {

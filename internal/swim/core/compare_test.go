@@ -397,14 +397,14 @@ func (v *viewer) roundsOf(d time.Duration, end DeltaSync) (kinds string) {
 		v.Expire(v.now)
 		for _, dial := range v.effects().Dials {
 			switch {
-			case !dial.Compare:
+			case !dial.DeltaSync:
 				kinds += "T"
 			case !dial.User:
 				kinds += "x"
 			default:
 				kinds += "C"
 			}
-			if dial.Compare {
+			if dial.DeltaSync {
 				v.Reconciler().DeltaSyncEnded(&end)
 			}
 			v.Dialed(v.now, dial.ID, true)
@@ -477,7 +477,7 @@ func TestNodeThatLacksKeysAsksForAWholeTable(t *testing.T) {
 	v.p.Identity.On = true
 	comparesNow := func() bool {
 		v.pushPullRound(v.now)
-		return v.effects().Dials[0].Compare
+		return v.effects().Dials[0].DeltaSync
 	}
 	if comparesNow() {
 		t.Error("compares without keys")

@@ -14,11 +14,11 @@ type Condition struct {
 	Refused, Leaving bool
 	NameOwner        *swim.Node
 
-	ProbeInterval  time.Duration
-	Deaf, Doubtful bool
-	OnlyStreams    bool            // most probes are answered only over a stream
-	Unlisted       bool            // several members in a row have answered that they do not list this node
-	Loss           wire.LossReport // about this node, or zero
+	ProbeInterval      time.Duration
+	Isolated, Doubtful bool
+	OnlyStreams        bool            // most probes are answered only over a stream
+	Unlisted           bool            // several members in a row have answered that they do not list this node
+	Loss               wire.LossReport // about this node, or zero
 
 	Listed   map[netip.AddrPort]bool // the program's list of seeds, and whether no member is missing at each
 	NoSeed   bool
@@ -36,7 +36,7 @@ type Condition struct {
 func (c *Core) Condition(now time.Time) Condition {
 	return Condition{
 		Refused: c.self == nil, Leaving: c.leaving, NameOwner: c.NameOwner(), ProbeInterval: c.p.ProbeInterval,
-		Deaf: c.health.Isolated(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.MostAnswersUseStreams(), Unlisted: c.health.Unlisted(),
+		Isolated: c.health.Isolated(), Doubtful: c.Doubtful(now), OnlyStreams: c.health.MostAnswersUseStreams(), Unlisted: c.health.Unlisted(),
 		NoSeed: c.heal.NoSeed(), Listed: c.heal.Listed(), Witnessing: c.Witnessing(now), Zoning: c.Zoning(),
 		Loss: c.loss.Own(now), OnlySeed: c.IsOnlySeed(), HasLost: c.Alone() && len(c.LostNames()) > 0,
 		SeedsCutOff: c.heal.SeedsCutOff(now), OnOtherNetworks: c.heal.OnOtherNetworks(),

@@ -38,7 +38,7 @@ func recordOf(n *update, room *swim.Versions) wire.Alive {
 		m, incarnation = s.entry.Node, s.entry.Incarnation
 	}
 	if n.ForNewMember {
-		vsn = wire.ForNewcomer(vsn)
+		vsn = wire.ForNewMember(vsn)
 	}
 	return m.AliveMessage(incarnation, vsn)
 }

@@ -29,7 +29,7 @@ func (c *Core) repairList(now time.Time, m *member, difference uint32) {
 	}
 	for _, to := range peers {
 		c.trace(swim.TraceEvent{Kind: swim.TraceRepair, Node: to.Name()})
-		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to.Endpoint(), Compare: true}, listRepair{})
+		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to.Endpoint(), DeltaSync: true}, listRepair{})
 	}
 }
 

@@ -134,6 +134,6 @@ func (c *Core) repairBroadcasts(now time.Time) {
 		return
 	}
 	for _, m := range c.pushPullTargets(now, 1) {
-		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint(), Peek: true, Compare: c.reconcile.UsesDeltaSync(), User: true}, nil)
+		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: m.Endpoint(), Peek: true, DeltaSync: c.reconcile.UsesDeltaSync(), User: true}, nil)
 	}
 }

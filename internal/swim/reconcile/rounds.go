@@ -79,7 +79,7 @@ const (
 // lacksKeys says that this node does not know the key of each member that is present. Keys are no part of a view,
 // so it needs a whole table then.
 func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members int) {
-	d = swim.Dial{Kind: swim.DialPushPull, Compare: true}
+	d = swim.Dial{Kind: swim.DialPushPull, DeltaSync: true}
 	r.count(Steady)
 	r.count(Fast)
 	if r.extra {
@@ -87,7 +87,7 @@ func (r *Reconciler) Begin(now time.Time, lacksKeys bool) (d swim.Dial, members 
 	}
 	mayDeltaSync := r.triesHello()
 	needsKeys := r.p.Identity.On && (r.wants(massJoinSpeed) || lacksKeys)
-	d.Compare = mayDeltaSync && r.UsesDeltaSync() && !needsKeys
+	d.DeltaSync = mayDeltaSync && r.UsesDeltaSync() && !needsKeys
 	if at := now.Sub(r.table.Epoch()); at >= r.userDue {
 		d.User = true
 		r.userDue = at + r.p.PushPullInterval

@@ -142,7 +142,7 @@ func TestSignedRecordsNeedNoRightClock(t *testing.T) {
 				c.Identity = identity(t, "self", OwnKey(1))
 				m, id, high := Start(t, c), identity(t, "friend", OwnKey(2)), uint32(time.Now().AddDate(0, 2, 0).Unix())
 				first := SignedRecord("friend", high, id)
-				first.Vsn = wire.ForNewcomer(first.Vsn)
+				first.Vsn = wire.ForNewMember(first.Vsn)
 				Tell(m, first, wire.Suspect{Incarnation: high, Node: Friend.Node, From: []byte("liar")}, SignedRecord("friend", high+1, id))
 				if n := Find(m, "friend"); n == nil || n.State != memberlist.StateAlive || IncarnationOf(m, "friend") != high+1 {
 					t.Errorf("friend is %v", n)

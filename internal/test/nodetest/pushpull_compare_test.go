@@ -29,7 +29,7 @@ import (
 func compare(w *nodetest.Crowded, extra bool) string {
 	w.T.Helper()
 	w.Forget()
-	notifyUser, err := exchangerOf(w.A).DialComparison(swim.Dial{To: nodetest.EndpointOf(w.B), Compare: true, User: !extra})
+	notifyUser, err := exchangerOf(w.A).DialDeltaSync(swim.Dial{To: nodetest.EndpointOf(w.B), DeltaSync: true, User: !extra})
 	if err != nil {
 		w.T.Fatal(err)
 	}
@@ -191,7 +191,7 @@ func TestComparisonMergesNothingOfAnotherCluster(t *testing.T) {
 			users[i].Take()
 			users[i&^1].Take()
 		}
-		_, err := exchangerOf(nodes[0]).DialComparison(swim.Dial{To: nodetest.EndpointOf(nodes[2]), Compare: true, User: true})
+		_, err := exchangerOf(nodes[0]).DialDeltaSync(swim.Dial{To: nodetest.EndpointOf(nodes[2]), DeltaSync: true, User: true})
 		synctest.Wait()
 		if calls := strings.Join(append(users[0].Take(), users[2].Take()...), " "); !errors.Is(err, reason.ErrOtherCluster) || strings.Contains(calls, "Merge") {
 			t.Errorf("%v, %s", err, calls)
@@ -215,7 +215,7 @@ func TestComparisonCarriesSignedRecords(t *testing.T) {
 		forged := nodetest.SignedRecord("forged", 1, nodetest.CertifiedIdentity(t, "forged", nodetest.OwnKey(5)))
 		forged.Meta = nil
 		nodetest.Feed(b, nodetest.Alive(forged)) // Feed skips the checks of b
-		if _, err := exchangerOf(a).DialComparison(swim.Dial{To: nodetest.EndpointOf(b), Compare: true, User: true}); err != nil {
+		if _, err := exchangerOf(a).DialDeltaSync(swim.Dial{To: nodetest.EndpointOf(b), DeltaSync: true, User: true}); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
@@ -284,7 +284,7 @@ func TestDialerSurvivesAnyAnswerToItsHello(t *testing.T) {
 				conf, tap := nodetest.TapConfig("self")
 				conf.MetricLabels, tap.Dialed = []metrics.Label{sink.Label}, nodetest.AnswerWith(c.answer)
 				m := nodetest.Start(t, conf)
-				_, err := exchangerOf(m).DialComparison(swim.Dial{To: swim.Endpoint{Host: "other"}, Compare: true, User: true})
+				_, err := exchangerOf(m).DialDeltaSync(swim.Dial{To: swim.Endpoint{Host: "other"}, DeltaSync: true, User: true})
 				synctest.Wait()
 				if lines := strings.Join(sink.Lines(), "\n"); !errors.Is(err, c.err) || m.NumMembers() != c.members || !strings.Contains(lines, c.metric) {
 					t.Errorf("%v, %d members\n%s", err, m.NumMembers(), lines)
@@ -305,7 +305,7 @@ func TestAnswerToAHelloCannotPassForAJoin(t *testing.T) {
 		conf, tap := nodetest.TapConfig("self")
 		tap.Dialed = nodetest.AnswerWith(table)
 		m := nodetest.Start(t, conf)
-		_, err := exchangerOf(m).DialComparison(swim.Dial{To: swim.Endpoint{Host: "other"}, Compare: true, User: true})
+		_, err := exchangerOf(m).DialDeltaSync(swim.Dial{To: swim.Endpoint{Host: "other"}, DeltaSync: true, User: true})
 		synctest.Wait()
 		if err != nil || m.NumMembers() != 1+4096 {
 			t.Errorf("%v, %d members", err, m.NumMembers())
@@ -331,7 +331,7 @@ func TestMemberThatDoesNotCompareGetsTheStateOfADigester(t *testing.T) {
 			}()
 			return near, nil
 		}
-		notifyUser, err := exchangerOf(nodetest.Start(t, conf)).DialComparison(swim.Dial{To: swim.Endpoint{Host: "other"}, Compare: true, User: true})
+		notifyUser, err := exchangerOf(nodetest.Start(t, conf)).DialDeltaSync(swim.Dial{To: swim.Endpoint{Host: "other"}, DeltaSync: true, User: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -384,7 +384,7 @@ func TestOnlyACustomTransportSendsWholeTablesAfterAnEarlyEnd(t *testing.T) {
 			*nodetest.FieldOf[bool](nodetest.PartOf[stream.Streams](w.A), "transport", "Sockets") = isNetTransport
 			nodetest.Feed(w.B, nodetest.Alive(nodetest.CrowdMember(200, 1)))
 
-			_, err := exchangerOf(w.A).DialComparison(swim.Dial{To: nodetest.EndpointOf(w.B), Compare: true, User: true})
+			_, err := exchangerOf(w.A).DialDeltaSync(swim.Dial{To: nodetest.EndpointOf(w.B), DeltaSync: true, User: true})
 			synctest.Wait()
 			hasFailed := err != nil
 			isRepaired := w.A.ViewHash() == w.B.ViewHash()

@@ -10,7 +10,7 @@
 //	renewal.go      it grants leases
 //	settle.go       it says which view is settled
 //	cut.go          it proposes views; crashloop.go: without names that keep failing
-//	voterset.go        it keeps the committee complete
+//	seats.go        it keeps the committee complete
 //	lossy.go        it hands over if it loses most packets; members that do get no lease
 //	gate.go         which messages wait for a write
 //	rules.go        standby members and raised tokens, and how a group switches them on
@@ -142,11 +142,11 @@ func (c *Core) Pending() (take, events bool) {
 // member learns what the file lacks.
 func (c *Core) Wrote(err error) {
 	if (err == nil) != (c.writeErr == nil) {
-		c.emit(Note{Kind: Wrote, Err: err})
+		c.emit(Event{Kind: Wrote, Err: err})
 	}
 	c.writeTook = min(c.now-c.writeAt, maxWriteAllowance(c.summary.Lease))
 	if c.writeTook > slowWriteTime(c.summary.Lease) {
-		c.emit(Note{Kind: SlowWrite, Took: c.now - c.writeAt})
+		c.emit(Event{Kind: SlowWrite, Took: c.now - c.writeAt})
 	}
 	c.writeErr = err
 	c.outbox = append(c.gate.wrote(err), c.outbox...)
@@ -212,7 +212,7 @@ func (c *Core) withVoter(f func(*voter)) {
 		c.dirty = true
 		c.outbox = nil
 		c.gate.later = nil
-		c.emit(Note{Kind: RaftFailed, Err: err, Restored: c.restored && !errors.As(err, new(runtime.Error))})
+		c.emit(Event{Kind: RaftFailed, Err: err, Restored: c.restored && !errors.As(err, new(runtime.Error))})
 		c.restored = false
 	}
 }

@@ -29,7 +29,7 @@ func (c *Core) hello() *wire.Message {
 func (c *Core) handleHello(m *wire.Message) {
 	if m.Epoch > max(c.epoch, micros(c.wall+maxAhead)) {
 		c.founder.refused = report{m, c.now}
-		c.emit(Note{Kind: EpochRefused, Epoch: m.Epoch, Name: m.From})
+		c.emit(Event{Kind: EpochRefused, Epoch: m.Epoch, Name: m.From})
 		return
 	}
 	if m.Epoch != c.epoch && m.Has(wire.Leaving) && m.Summary.Size == 0 {
@@ -38,11 +38,11 @@ func (c *Core) handleHello(m *wire.Message) {
 	olderStillRuns := m.Epoch < c.epoch && m.Has(wire.Call|wire.Leased)
 	rivalEpoch := m.Epoch > c.epoch || olderStillRuns
 	if rivalEpoch && m.Summary.Number > 0 && c.member.served() {
-		c.emit(Note{Kind: EpochsMet, Epoch: m.Epoch, Name: m.From})
+		c.emit(Event{Kind: EpochsMet, Epoch: m.Epoch, Name: m.From})
 	}
 	if m.Epoch > c.epoch {
 		c.adopt(m.Epoch, m.Summary)
-		c.emit(Note{Kind: EpochJoined, Epoch: m.Epoch, Name: m.From})
+		c.emit(Event{Kind: EpochJoined, Epoch: m.Epoch, Name: m.From})
 	}
 	if m.Epoch == c.epoch {
 		c.remember(m.Summary)
@@ -87,7 +87,7 @@ func (c *Core) found(size int) {
 	aboveOldTokens := c.epoch + c.summary.Number + unknownViews
 	c.adopt(max(micros(c.wall), aboveOldTokens)+spread, &first.Summary)
 	c.voter = newVoter(&c.node, self.ID, log)
-	c.emit(Note{Kind: EpochFounded, Epoch: c.epoch})
+	c.emit(Event{Kind: EpochFounded, Epoch: c.epoch})
 }
 
 func micros(d time.Duration) uint64 { return uint64(max(0, d.Microseconds())) }

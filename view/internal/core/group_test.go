@@ -80,7 +80,7 @@ func outcomes[T comparable](t *testing.T, prepare func(*group), ask func(*group)
 }
 
 func (g *group) noted(kind EventKind) bool {
-	return slices.ContainsFunc(g.events, func(n Note) bool { return n.Kind == kind })
+	return slices.ContainsFunc(g.events, func(n Event) bool { return n.Kind == kind })
 }
 
 func (g *group) lastSent() *wire.Message { return g.outbox[len(g.outbox)-1].Message }

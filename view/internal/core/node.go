@@ -48,7 +48,7 @@ type node struct {
 	wake      time.Duration // when Run is due next
 
 	outbox  []Outgoing
-	events  []Note
+	events  []Event
 	dropped int
 }
 
@@ -88,7 +88,7 @@ func (n *node) forward(to string, m *wire.Message) {
 	}
 }
 
-func (n *node) emit(event Note) {
+func (n *node) emit(event Event) {
 	if len(n.events) < maxEvents {
 		n.events = append(n.events, event)
 	}

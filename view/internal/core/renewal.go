@@ -45,7 +45,7 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 
 	p.update(c.now, m, ready)
 	if c.isTooOld(p) {
-		c.emit(Note{Kind: TooOld, Name: p.name})
+		c.emit(Event{Kind: TooOld, Name: p.name})
 	}
 
 	knows := c.knownView(m)

@@ -63,7 +63,7 @@ func (c *coordinator) settle() {
 	advanced := oldest > c.settled
 	c.settled = max(c.settled, oldest)
 	if advanced && oldest == c.state().Number && c.viewAt > 0 {
-		c.emit(Note{Kind: Settled, Took: c.now - c.viewAt})
+		c.emit(Event{Kind: Settled, Took: c.now - c.viewAt})
 	}
 	freedKeys := c.settlePartly()
 	if freedKeys || advanced {

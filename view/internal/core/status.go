@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-// Note is something for the log and the metrics.
-type Note struct {
+// Event is something for the log and the metrics.
+type Event struct {
 	Kind     EventKind
 	Epoch    uint64
 	Name     string
@@ -42,7 +42,7 @@ const (
 )
 
 // Events returns what has happened since the last call, and how many messages were dropped.
-func (c *Core) Events() (events []Note, dropped int) {
+func (c *Core) Events() (events []Event, dropped int) {
 	events, c.events = c.events, nil
 	dropped, c.dropped = c.dropped, 0
 	return events, dropped
