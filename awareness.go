@@ -2,7 +2,13 @@ package memberlist
 
 import "time"
 
-// internal/swim/health and internal/swim/core compute these values.
+// This file only reads the health score (Lifeguard's "awareness") and round-trip times. The logic
+// is in:
+//
+//	internal/swim/health/health.go     the score, and a list of all signs of bad local health
+//	internal/swim/health/isolation.go  why a node that receives nothing delays dead messages
+//	internal/swim/core/health.go       what the protocol does while local health is bad
+//	internal/swim/table/member.go      the smoothed round-trip time of each member
 
 // GetHealthScore returns how unhealthy this node believes itself to be: 0 is healthy,
 // Config.AwarenessMaxMultiplier-1 is worst. Its probes wait longer by this many

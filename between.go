@@ -13,20 +13,22 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// Path describes the network path from one member to another and back. [Memberlist.Between] measures it.
+// Path describes the network path from one member to another and back. [Memberlist.Between]
+// measures it.
 type Path struct {
 	From, To string
 
-	// Sent is how many pings From was asked to send. Answered counts those that To has answered. Lost counts
-	// those that From has reported as unanswered. For the rest, a packet between this node and From was lost.
+	// Sent is how many pings From was asked to send. Answered counts those that To has answered.
+	// Lost counts those that From has reported as unanswered. For the rest, a packet between this
+	// node and From was lost.
 	Sent, Answered, Lost int
 
 	// RTT is the shortest round trip, and Spread is how much longer the median took. Both are zero
 	// unless a ping was answered.
 	RTT, Spread time.Duration
 
-	// Unreachable says that this node cannot reach From, so that nothing was measured. ReachedBy is then a
-	// member that does reach From, if one of three that were asked does.
+	// Unreachable says that this node cannot reach From, so that nothing was measured. ReachedBy is
+	// then a member that does reach From, if one of three that were asked does.
 	Unreachable bool
 	ReachedBy   string
 }
@@ -48,7 +50,8 @@ func (p Path) String() string {
 	return fmt.Sprintf("%s reaches %s in %s; %d of %d pings answered", from, to, human.Duration(p.RTT), p.Answered, p.Sent)
 }
 
-// Between sends pathPings pings of each kind, pathPingGap apart.
+// Between sends pathPings pings of each kind (direct and indirect). Two pings of the same kind are
+// pathPingGap apart.
 const (
 	pathPings   = 10
 	pathPingGap = 10 * time.Millisecond
@@ -59,8 +62,9 @@ const (
 // with members of any implementation. One of the two may be this node. No member is suspected
 // because of these pings.
 //
-// Between takes 0.1 s and a round trip, and up to four times Config.ProbeTimeout longer if pings are lost. A member
-// that cannot be reached is not an error: see [Path]. Errors match ErrUnknownMember, ErrShutdown or the cause of ctx.
+// Between takes 0.1 s and a round trip, and up to four times Config.ProbeTimeout longer if pings
+// are lost. A member that cannot be reached is not an error: see [Path]. Errors match
+// ErrUnknownMember, ErrShutdown or the cause of ctx.
 func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 	from, errFrom := m.find(a)
 	to, errTo := m.find(b)
@@ -104,7 +108,8 @@ func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
 	return path, err
 }
 
-// whoReaches asks three members to ping target, and returns one that got an answer, or "".
+// whoReaches asks up to three other members to ping target. It returns the name of one that got an
+// ack, or "".
 func (m *Memberlist) whoReaches(ctx context.Context, target *swim.Node) (string, error) {
 	peers := slices.DeleteFunc(asNodes(m.inbox.Members()), func(n *Node) bool { return n.Name == m.name || n.Name == target.Name })
 	var pings []driver.Operation

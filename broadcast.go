@@ -7,7 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// The protocol queues its own updates in internal/swim/core/gossip_update.go.
+// This file has the queue for a program's own broadcasts. The protocol does not use it for
+// membership updates: internal/swim/core/gossip_update.go queues those.
 
 // Broadcast is a message that a TransmitLimitedQueue hands out. The queue calls its
 // methods on the goroutines that use the queue, and holds no lock meanwhile, so they may
@@ -82,14 +83,14 @@ type TransmitLimitedQueue struct {
 	//
 	//	RetransmitMult * ceil(log10(NumNodes() + 1))
 	//
-	// That is RetransmitMult with 1 to 9 members, twice that with 10 to 99, and so on, but
-	// at least once. With zero or less, each message is handed out once.
+	// That is RetransmitMult with 1 to 9 members, twice that with 10 to 99, and so on, but at least
+	// once. With zero or less, each message is handed out once.
 	//
-	// A larger value takes more bandwidth in proportion, and makes it more likely that all
-	// members get a message. With 12 practically all do if each member queues a message when
-	// it receives it for the first time. With 4, the default of Config.RetransmitMult, two in a
-	// hundred messages miss one of nine members. The library's own membership updates do not, because they
-	// are sent more often than this formula says, and push/pulls repeat them.
+	// A larger value takes more bandwidth in proportion, and makes it more likely that all members
+	// get a message. With 12 practically all do if each member queues a message when it receives it
+	// for the first time. With 4, the default of Config.RetransmitMult, two in a hundred messages
+	// miss one of nine members. The library's own membership updates do not, because they are sent
+	// more often than this formula says, and push/pulls repeat them.
 	RetransmitMult int
 
 	mu    sync.Mutex
@@ -98,12 +99,12 @@ type TransmitLimitedQueue struct {
 	plain *plainList
 }
 
-// plainList holds the plain broadcasts, in no order. While QueueBroadcast compares them with
-// a new one, without the lock, the list only grows. To remove a broadcast meanwhile, the
-// queue replaces the list by a copy.
+// plainList holds the plain broadcasts, which are neither a NamedBroadcast nor a UniqueBroadcast,
+// in no order. QueueBroadcast reads the list without the lock while it calls Invalidates. During
+// that time entries may only be appended, so to remove one, the queue replaces the list by a copy.
 type plainList struct {
 	entries   []*transmit.Entry[queuedBroadcast]
-	comparing int // calls of QueueBroadcast that read entries
+	comparing int // number of QueueBroadcast calls that are reading entries
 }
 
 // QueueBroadcast queues b, not yet handed out, and removes the broadcasts that b replaces
@@ -125,8 +126,8 @@ func (q *TransmitLimitedQueue) QueueBroadcast(b Broadcast) {
 	compares := plain || hasEmptyName
 	msg := b.Message()
 
-	// The list of plain broadcasts is taken under the same lock under which b is queued. So
-	// of two plain broadcasts queued at the same time, the later one sees the earlier one.
+	// Read the list of plain broadcasts and queue b in one critical section. Then, if two plain
+	// broadcasts are queued at the same time, the later one sees the earlier one.
 	q.mu.Lock()
 	if q.plain == nil {
 		q.plain = new(plainList)
@@ -137,7 +138,7 @@ func (q *TransmitLimitedQueue) QueueBroadcast(b Broadcast) {
 	if compares {
 		list.comparing++
 	}
-	e := q.names[name] // nil without a name, because names never has ""
+	e := q.names[name] // nil if b has no name, because "" is never a key
 	var replaced Broadcast
 	if e != nil {
 		replaced = e.Value.Broadcast
@@ -175,7 +176,7 @@ func (q *TransmitLimitedQueue) QueueBroadcast(b Broadcast) {
 	list.comparing--
 	removed := invalid[:0]
 	for _, e := range invalid {
-		if q.queue.Remove(e) { // else another goroutine has removed e, and finishes it
+		if q.queue.Remove(e) { // false if another goroutine has removed e; it calls Finished
 			q.unlist(e)
 			removed = append(removed, e)
 		}
@@ -206,7 +207,7 @@ func (q *TransmitLimitedQueue) GetBroadcasts(overhead, limit int) [][]byte {
 		return nil
 	}
 	msgs := make([][]byte, 0, n)
-	var finished *transmit.Entry[queuedBroadcast] // chained by Next, which does not allocate
+	var finished *transmit.Entry[queuedBroadcast] // a list linked by Next, to avoid allocating
 	last := &finished
 	for chosen != nil {
 		e := chosen
@@ -254,7 +255,7 @@ func (q *TransmitLimitedQueue) Reset() {
 	q.Prune(0)
 }
 
-// queuedBroadcast is a broadcast in the queue, with what its methods returned.
+// queuedBroadcast is a broadcast in the queue, with the cached results of Message and Name.
 type queuedBroadcast struct {
 	Broadcast
 	msg     []byte
@@ -262,7 +263,7 @@ type queuedBroadcast struct {
 	plainAt int // index in plainList.entries; -1 if it is not there
 }
 
-// unlist removes e from names and plain after it has left the queue. q.mu must be held.
+// unlist removes e from q.names and q.plain after it has left the queue. q.mu must be held.
 func (q *TransmitLimitedQueue) unlist(e *transmit.Entry[queuedBroadcast]) {
 	if e.Value.name != "" {
 		delete(q.names, e.Value.name)

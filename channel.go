@@ -7,9 +7,10 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/channel"
 )
 
-// Channel carries the messages of a layer above the membership, such as module view, beside those of the
-// Delegate. Only members that have opened a channel get them. Messages may be lost, repeated or reordered.
-// They have the cluster's label and encryption, but do not name their sender, and an [Identity] does not sign them.
+// Channel carries the messages of a layer above the membership, such as module view, beside those
+// of the Delegate. Only members that have opened a channel get them. Messages may be lost, repeated
+// or reordered. They have the cluster's label and encryption, but do not name their sender, and an
+// [Identity] does not sign them.
 //
 // All methods may be called from any goroutine, also from receive.
 type Channel struct {
@@ -26,8 +27,8 @@ type Channel struct {
 // receive gets one message at a time, on a goroutine of its own and under no lock, and owns msg. No
 // delegate delays it. If it falls too far behind, further messages are dropped and counted.
 //
-// A node has one channel at a time: until Close, the error is ErrChannelOpen. Other errors are ErrNotMember,
-// ErrLeft and ErrShutdown.
+// A node has one channel at a time: until Close, the error is ErrChannelOpen. Other errors are
+// ErrNotMember, ErrLeft and ErrShutdown.
 func (m *Memberlist) OpenChannel(receive func(msg []byte)) (*Channel, error) {
 	if receive == nil {
 		return nil, errors.New("memberlist: no function to receive from the channel")
@@ -42,15 +43,17 @@ func (m *Memberlist) OpenChannel(receive func(msg []byte)) (*Channel, error) {
 	return &Channel{part, m.config, m.channel.MutualTLS}, nil
 }
 
-// Send sends a copy of msg to the member named to.Name, at the address that this node knows; no other field of to is
-// used. The member may be this node, or be suspect, hidden by FlapHold, or gone for up to GossipToTheDeadTime.
-// A message that fits goes in a UDP packet, and a longer one over TCP.
+// Send sends a copy of msg to the member named to.Name, at the address that this node knows; no
+// other field of to is used. The member may be this node, or be suspect, hidden by FlapHold, or
+// gone for up to GossipToTheDeadTime. A message that fits goes in a UDP packet, and a longer one
+// over TCP.
 //
 // Send never waits, so nil does not mean that msg has left. A message is dropped and counted if the
 // transport fails, or if too many wait for TCP connections. Repeat a message that must arrive until
 // the receiver has answered it.
 //
-// The errors are ErrUnknownMember, ErrNoChannel, ErrMessageTooLarge above 8 MiB, ErrChannelClosed and ErrShutdown.
+// The errors are ErrUnknownMember, ErrNoChannel, ErrMessageTooLarge above 8 MiB, ErrChannelClosed
+// and ErrShutdown.
 func (c *Channel) Send(to *Node, msg []byte) error {
 	if to == nil {
 		return errNoNode
@@ -58,12 +61,13 @@ func (c *Channel) Send(to *Node, msg []byte) error {
 	return c.part.Send(to.Name, msg)
 }
 
-// Reaches reports whether the newest record of the member, which may be this node, advertises a channel. It does not
-// say that the member is alive, and no event tells of a change. It takes constant time, and is false after Close.
+// Reaches reports whether the newest record of the member, which may be this node, advertises a
+// channel. It does not say that the member is alive, and no event tells of a change. It takes
+// constant time, and is false after Close.
 func (c *Channel) Reaches(name string) bool { return c.part.Reaches(name) }
 
-// Encrypted reports whether this node has a key and refuses plaintext, or a transport with mutual TLS. Otherwise
-// anybody who reaches its port can send to the channel.
+// Encrypted reports whether this node has a key and refuses plaintext, or a transport with mutual
+// TLS. Otherwise anybody who reaches its port can send to the channel.
 func (c *Channel) Encrypted() bool {
 	in := c.config.incoming()
 	return c.mutualTLS || in.Verify || in.Policy == seal.Required

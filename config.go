@@ -96,21 +96,21 @@ type Config struct {
 	// live.
 	Label string
 
-	// SkipInboundLabelCheck accepts UDP packets and TCP connections with any label or none. It is for
-	// the time in which the label of a cluster is introduced or changed, and for nodes
-	// behind something that strips labels. With encryption, which authenticates the label, a
-	// message is accepted if it is authenticated with the label that it carries or with
-	// Label. Answers on a TCP connection use the same label as the request. Read live.
+	// SkipInboundLabelCheck accepts UDP packets and TCP connections with any label or none. It is
+	// for the time in which the label of a cluster is introduced or changed, and for nodes behind
+	// something that strips labels. With encryption, which authenticates the label, a message is
+	// accepted if it is authenticated with the label that it carries or with Label. Answers on a
+	// TCP connection use the same label as the request. Read live.
 	SkipInboundLabelCheck bool
 
-	// BindAddr is the IP address to listen on, for UDP and TCP. Empty means
-	// "0.0.0.0". Both "0.0.0.0" and "::" mean all interfaces, of both families where the
-	// system supports it; they differ in the address that is advertised. BindAddr is only
-	// used when Transport is nil. Read at Create.
+	// BindAddr is the IP address to listen on, for UDP and TCP. Empty means "0.0.0.0". Both
+	// "0.0.0.0" and "::" mean all interfaces, of both families where the system supports it; they
+	// differ in the address that is advertised. BindAddr is only used when Transport is nil. Read
+	// at Create.
 	//
 	// Any other text, even "localhost", also means all interfaces, as in hashicorp/memberlist, and
-	// Create logs a warning. Use "127.0.0.1" to keep other hosts out. NetTransport.FinalAdvertiseAddr
-	// says which address is advertised.
+	// Create logs a warning. Use "127.0.0.1" to keep other hosts out.
+	// NetTransport.FinalAdvertiseAddr says which address is advertised.
 	BindAddr string
 
 	// BindPort is the port to listen on for both UDP and TCP, 0 to 65535. With 0 the
@@ -187,18 +187,18 @@ type Config struct {
 	// fewer than k confirmations, and all those of a node that lacks CPU time. Read live.
 	SuspicionMaxTimeoutMult int
 
-	// PushPullInterval is the time between complete exchanges of state with a random member,
-	// over TCP. 0 means none. With more than 32 nodes the interval is longer, to keep
-	// the load of the cluster constant:
+	// PushPullInterval is the time between complete exchanges of state with a random member, over
+	// TCP. 0 means none. With more than 32 nodes the interval is longer, to keep the load of the
+	// cluster constant:
 	//
 	//	interval = PushPullInterval × (1 + ⌈log2(n/32)⌉)    for n > 32
 	//
 	// A shorter interval spreads the user state sooner. The bandwidth grows with the size of
-	// Delegate.LocalState. It grows with n only up to 32 nodes, or with members of hashicorp/memberlist, because
-	// larger member lists are synced by sending only their differences. When probes show that two
-	// lists differ, and while members keep changing, there are further anti-entropy syncs
-	// without the user state. Create decides whether there are exchanges at all; the interval is read
-	// live.
+	// Delegate.LocalState. It grows with n only up to 32 nodes, or with members of
+	// hashicorp/memberlist, because larger member lists are synced by sending only their
+	// differences. When probes show that two lists differ, and while members keep changing, there
+	// are further anti-entropy syncs without the user state. Create decides whether there are
+	// exchanges at all; the interval is read live.
 	PushPullInterval time.Duration
 
 	// ProbeInterval is the time between two probes, each of another member, and the time by
@@ -231,10 +231,10 @@ type Config struct {
 	// packet loss: see KeepLossyMembers.
 	DisableTcpPings bool
 
-	// DisableTcpPingsForNode does the same for single members: it returns true for those
-	// that must not be pinged over TCP. This node opens no crash-detection connection (see Wires) to them,
-	// but accepts theirs. Nil means none. It is called while a probe waits, so it must not block, and it
-	// may be called concurrently with itself. Read live.
+	// DisableTcpPingsForNode does the same for single members: it returns true for those that must
+	// not be pinged over TCP. This node opens no crash-detection connection (see Wires) to them,
+	// but accepts theirs. Nil means none. It is called while a probe waits, so it must not block,
+	// and it may be called concurrently with itself. Read live.
 	DisableTcpPingsForNode func(nodeName string) bool
 
 	// AwarenessMaxMultiplier bounds the factor by which probes take longer while this node's
@@ -335,11 +335,11 @@ type Config struct {
 	// bursts and takes more memory. Read live.
 	HandoffQueueDepth int
 
-	// UDPBufferSize is the size in bytes, with all framing, of the largest packet that this
-	// node fills with gossip. It should be below the MTU of the path, because a fragmented
-	// packet is lost when one fragment is. Zero means 1400. Larger packets carry more membership updates.
-	// On the Transport that Create opens, values above 65507 count as 65507, the most that
-	// UDP carries. The size of single user messages is not limited by it. With 1400 or less, the
+	// UDPBufferSize is the size in bytes, with all framing, of the largest packet that this node
+	// fills with gossip. It should be below the MTU of the path, because a fragmented packet is
+	// lost when one fragment is. Zero means 1400. Larger packets carry more membership updates. On
+	// the Transport that Create opens, values above 65507 count as 65507, the most that UDP
+	// carries. The size of single user messages is not limited by it. With 1400 or less, the
 	// messages of a packet above 1232 bytes leave in two packets, which pass tunnels. Read live.
 	UDPBufferSize int
 
@@ -366,8 +366,8 @@ type Config struct {
 	MetricLabels []metrics.Label
 
 	// QueueCheckInterval is the time between reports of the metrics memberlist.queue.broadcasts,
-	// memberlist.key.sealed and memberlist.zone.members, and between checks for a key that has encrypted too many messages
-	// or an expiring certificate. Zero means 30 s. Read live.
+	// memberlist.key.sealed and memberlist.zone.members, and between checks for a key that has
+	// encrypted too many messages or an expiring certificate. Zero means 30 s. Read live.
 	QueueCheckInterval time.Duration
 
 	// MsgpackUseNewTimeFormat has no effect, because no message contains a time. It
@@ -384,15 +384,17 @@ type Config struct {
 type extraConfig = ConfigAdditions
 
 // ConfigAdditions has the fields of Config that hashicorp/memberlist does not have. Zero or nil
-// always means the default. A negative value switches HealInterval, Wires, FlapHold and ProbeHistory off.
+// always means the default. A negative value switches HealInterval, Wires, FlapHold and
+// ProbeHistory off.
 type ConfigAdditions struct {
 	// Slog receives structured records instead of lines for Logger or LogOutput. Each has its
 	// level, and from WARN on the attribute advice. Nil means lines. Read at Create.
 	Slog *slog.Logger
 
-	// Meta is the metadata with which this node starts, such as a role or an HTTP port. Others find it in Node.Meta, and
-	// [Memberlist.SetMeta] changes it. It may have MetaMaxSize bytes. Create fails if Delegate.NodeMeta returns any
-	// bytes too, and so does package serf, whose metadata are its tags. Nil means none. Read at Create.
+	// Meta is the metadata with which this node starts, such as a role or an HTTP port. Others find
+	// it in Node.Meta, and [Memberlist.SetMeta] changes it. It may have MetaMaxSize bytes. Create
+	// fails if Delegate.NodeMeta returns any bytes too, and so does package serf, whose metadata
+	// are its tags. Nil means none. Read at Create.
 	Meta []byte
 
 	// CompressionAlgorithm is used when EnableCompression is set. Empty means
@@ -418,45 +420,47 @@ type ConfigAdditions struct {
 	// members that have been lost for longer than GossipToTheDeadTime. Read live.
 	HealInterval time.Duration
 
-	// HealTimeout is how long a node looks for a failed member, and how long it tries the
-	// arguments of Join; Forget ends it sooner. Members that left are not
-	// looked for, unless they are seeds or half of the members are gone. Zero means 72 h. Read live.
+	// HealTimeout is how long a node looks for a failed member, and how long it tries the arguments
+	// of Join; Forget ends it sooner. Members that left are not looked for, unless they are seeds
+	// or half of the members are gone. Zero means 72 h. Read live.
 	HealTimeout time.Duration
 
 	// PauseTolerance shortens the minimum time for which a member stays suspect (see
 	// SuspicionMult). Zero leaves the minimum as it is: usually 4 s to 8 s with the LAN defaults
 	// and up to 1000 nodes. A value above the minimum does not change it.
 	//
-	// With a positive value some members probe a suspect at once. The suspect is dead as
-	// soon as SuspicionMult-2 of them have confirmed the suspicion and PauseTolerance has
-	// passed. A shorter time notices silent members sooner, but also takes a process for dead that
-	// only paused. Use at least three times the longest pause of a healthy process. Set it
-	// on all members, because a node without it is slower to accept such an early dead message, as is one
-	// that lacks CPU time. Read live.
+	// With a positive value some members probe a suspect at once. The suspect is dead as soon as
+	// SuspicionMult-2 of them have confirmed the suspicion and PauseTolerance has passed. A shorter
+	// time notices silent members sooner, but also takes a process for dead that only paused. Use
+	// at least three times the longest pause of a healthy process. Set it on all members, because a
+	// node without it is slower to accept such an early dead message, as is one that lacks CPU
+	// time. Read live.
 	PauseTolerance time.Duration
 
-	// Wires is the number of members to which this node keeps an idle TCP connection for crash detection;
-	// about as many keep one to this node. When a process dies, its host closes these connections and
-	// refuses new ones. So in a cluster of up to 32, all members know of the crash within 0.2 s with
-	// the LAN defaults, instead of 5 to 10 s. A large cluster that lacks CPU time can take seconds.
-	// A host that loses power or its network closes nothing, and is detected after the suspicion
-	// timeout. So is a member in a service mesh or on Windows: see Status.NoQuickDetection.
+	// Wires is the number of members to which this node keeps an idle TCP connection for crash
+	// detection; about as many keep one to this node. When a process dies, its host closes these
+	// connections and refuses new ones. So in a cluster of up to 32, all members know of the crash
+	// within 0.2 s with the LAN defaults, instead of 5 to 10 s. A large cluster that lacks CPU time
+	// can take seconds. A host that loses power or its network closes nothing, and is detected
+	// after the suspicion timeout. So is a member in a service mesh or on Windows: see
+	// Status.NoQuickDetection.
 	//
 	// Zero means 2 with the NetTransport, and none with any other Transport. Set it for another
-	// Transport only if a fault of its streams does not stop its packets too. A negative
-	// value means none, as do DisableTcpPings and ProbeInterval 0. Values above 4 count as 4. Read
-	// at Create.
+	// Transport only if a fault of its streams does not stop its packets too. A negative value
+	// means none, as do DisableTcpPings and ProbeInterval 0. Values above 4 count as 4. Read at
+	// Create.
 	//
 	// A node with SealCompatible, no Identity and none of these connections advertises itself as
-	// hashicorp/memberlist does. The other members then also send it the longer gossip messages of that
-	// library.
+	// hashicorp/memberlist does. The other members then also send it the longer gossip messages of
+	// that library.
 	Wires int
 
 	// RestartTolerance is how long a process that ended without Leave or Shutdown has to come back,
-	// with the same name and address, before it is reported as failed. Zero reports it at once. It only delays fast crash
-	// detection (see Wires): the member is dead when an ordinary suspicion ends (see SuspicionMult), even if that is
-	// sooner. Give all members the same value, because the peers with a crash-detection connection to the member declare
-	// it dead for the whole cluster. See also Config.HideRestarts. Read live.
+	// with the same name and address, before it is reported as failed. Zero reports it at once. It
+	// only delays fast crash detection (see Wires): the member is dead when an ordinary suspicion
+	// ends (see SuspicionMult), even if that is sooner. Give all members the same value, because
+	// the peers with a crash-detection connection to the member declare it dead for the whole
+	// cluster. See also Config.HideRestarts. Read live.
 	RestartTolerance time.Duration
 
 	// FlapHold is how long a member is hidden when it returns after a third failure within
@@ -490,28 +494,32 @@ type ConfigAdditions struct {
 	// give all members the same value. Read live.
 	KeepLossyMembers bool
 
-	// NoBroadcasts says that the Delegate has no broadcasts, as one that only receives messages or shares
-	// state. GetBroadcasts is then never called, and an idle node does not wake up for it in each
-	// GossipInterval. Read live.
+	// NoBroadcasts says that the Delegate has no broadcasts, as one that only receives messages or
+	// shares state. GetBroadcasts is then never called, and an idle node does not wake up for it in
+	// each GossipInterval. Read live.
 	NoBroadcasts bool
 
-	// MembersWait is how long Members, Member, NumMembers and LocalNode wait for an event callback in progress, before
-	// they show its change early. Zero means 1 s, and less for a while after a callback has outlasted that. Raise it if
-	// NotifyJoin takes longer to set a member up. After a wait in vain, readers do not wait for a while: see [EventDelegate].
+	// MembersWait is how long Members, Member, NumMembers and LocalNode wait for an event callback
+	// in progress, before they show its change early. Zero means 1 s, and less for a while after a
+	// callback has outlasted that. Raise it if NotifyJoin takes longer to set a member up. After a
+	// wait in vain, readers do not wait for a while: see [EventDelegate].
 	//
-	// With a negative value no reader waits, and none sees a change before its callback has returned. That is for
-	// programs that hold a lock around Members which their callbacks take too. A goroutine that a callback wakes may
-	// then read the list from before the event, unless the callback is a ChannelEventDelegate. Read live.
+	// With a negative value no reader waits, and none sees a change before its callback has
+	// returned. That is for programs that hold a lock around Members which their callbacks take
+	// too. A goroutine that a callback wakes may then read the list from before the event, unless
+	// the callback is a ChannelEventDelegate. Read live.
 	MembersWait time.Duration
 
-	// HideSuspicions makes Members, Subscribe and the Events, Conflict and Ping delegates show a suspect with StateAlive, as
-	// hashicorp/memberlist does. A refutation is then never a NotifyUpdate. FollowMembers, Explain and package ring still
-	// see suspicions. Set it if the program filters on Node.State. Read live.
+	// HideSuspicions makes Members, Subscribe and the Events, Conflict and Ping delegates show a
+	// suspect with StateAlive, as hashicorp/memberlist does. A refutation is then never a
+	// NotifyUpdate. FollowMembers, Explain and package ring still see suspicions. Set it if the
+	// program filters on Node.State. Read live.
 	HideSuspicions bool
 
-	// KeySource returns all keys, the primary key first: see KeyFile. Create, ReloadKeys and a timer each
-	// minute call it, one call at a time. Its keys replace those of Keyring, which undoes other changes
-	// of the Keyring. SecretKey must not be set too. The context of a call ends after 10 s.
+	// KeySource returns all keys, the primary key first: see KeyFile. Create, ReloadKeys and a
+	// timer each minute call it, one call at a time. Its keys replace those of Keyring, which
+	// undoes other changes of the Keyring. SecretKey must not be set too. The context of a call
+	// ends after 10 s.
 	//
 	// If it fails, takes longer or returns no key, the node logs that and keeps its keys. Create
 	// fails in that case, unless Keyring has keys already. Nil means none. Read at Create.
@@ -522,32 +530,34 @@ type ConfigAdditions struct {
 	// SealCompatible. Read live; Memberlist.SetSealPolicy changes it without a data race.
 	SealPolicy SealPolicy
 
-	// Identity gives this node a key of its own, and makes it check the other members' signatures. Nil
-	// means that every node with the cluster's key can speak for every member. Read at Create.
+	// Identity gives this node a key of its own, and makes it check the other members' signatures.
+	// Nil means that every node with the cluster's key can speak for every member. Read at Create.
 	Identity *Identity
 
 	// NodeSelection narrows down with which members this node gossips and exchanges state;
 	// nil means all. Read live.
 	NodeSelection NodeSelectionDelegate
 
-	// Zone returns the zone of a member, such as an availability zone, or "" if it has none. Two thirds of the gossip
-	// and of the push/pulls then stay in the zone of this node, if that has five members or more. Probes still go to all
-	// members. A probe of another zone asks a member of a third zone for an indirect ping, so a cut between two of three similar
-	// zones causes no suspicions. Nodes with and without Zone work together. With a NodeSelection, only the peers asked
-	// for indirect pings follow Zone. Nil means no zones. Status.ZoneMembers and Status.ZoneWarning show whether Zone
-	// has an effect.
+	// Zone returns the zone of a member, such as an availability zone, or "" if it has none. Two
+	// thirds of the gossip and of the push/pulls then stay in the zone of this node, if that has
+	// five members or more. Probes still go to all members. A probe of another zone asks a member
+	// of a third zone for an indirect ping, so a cut between two of three similar zones causes no
+	// suspicions. Nodes with and without Zone work together. With a NodeSelection, only the peers
+	// asked for indirect pings follow Zone. Nil means no zones. Status.ZoneMembers and
+	// Status.ZoneWarning show whether Zone has an effect.
 	//
-	// Zone is called once for each member, this node included, and again when its address or metadata has changed.
-	// The node must not be modified. Zone runs on a goroutine that the protocol needs: it must not block, and may call
-	// only methods that do not wait. Read live, but the zones that an earlier function returned stay cached.
+	// Zone is called once for each member, this node included, and again when its address or
+	// metadata has changed. The node must not be modified. Zone runs on a goroutine that the
+	// protocol needs: it must not block, and may call only methods that do not wait. Read live, but
+	// the zones that an earlier function returned stay cached.
 	Zone func(*Node) string
 }
 
-// Format prints the Config for every formatting verb, with a 0 in place of each byte of SecretKey. A
-// Config in an unexported field of another struct is printed by package fmt without asking
-// this method, and shows the key.
+// Format prints the Config for every formatting verb, with a 0 in place of each byte of SecretKey.
+// A Config in an unexported field of another struct is printed by package fmt without asking this
+// method, and shows the key.
 func (c Config) Format(f fmt.State, verb rune) {
-	type fields Config // without this method
+	type fields Config // a type without the method Format, so that Fprintf does not recurse
 	c.SecretKey = make([]byte, len(c.SecretKey))
 	fmt.Fprintf(f, fmt.FormatString(f, verb), fields(c))
 }
@@ -572,7 +582,7 @@ func (c Config) LogValue() slog.Value {
 		case f.Name == "Keyring":
 			shown = c.Keyring.ids()
 		case kind == reflect.Interface, kind == reflect.Pointer, kind == reflect.Func:
-			shown = fmt.Sprintf("%T", v.Interface()) // the value may hold a key
+			shown = fmt.Sprintf("%T", v.Interface()) // only the type: the value may hold a key
 		default:
 			shown = v.Interface()
 		}

@@ -26,24 +26,26 @@ func (c *Config) UseDropInDefaults() {
 	c.HideRestarts()
 }
 
-// restartIntervals is the shortest suspicion of hashicorp/memberlist with its LAN defaults, in ProbeIntervals.
+// restartIntervals is the minimum suspicion timeout of hashicorp/memberlist with its LAN defaults,
+// in ProbeIntervals.
 const restartIntervals = 4
 
-// restartHiding is what HideRestarts leaves in a Config.
+// restartHiding records in a Config that HideRestarts has been called.
 type restartHiding struct {
 	on        bool
-	tolerance time.Duration // the default that it has computed for RestartTolerance
+	tolerance time.Duration // the default RestartTolerance that HideRestarts has computed
 }
 
-// HideRestarts makes this node treat restarts as hashicorp/memberlist does, for programs that give up locks
-// or move data when a member fails. A killed process that is back within four ProbeIntervals is not reported,
-// and a member that returns is shown at once. A crash is then known after four ProbeIntervals.
-// hashicorp/memberlist waits longer if SuspicionMult is above 4; set RestartTolerance to match that.
+// HideRestarts makes this node treat restarts as hashicorp/memberlist does, for programs that give
+// up locks or move data when a member fails. A killed process that is back within four
+// ProbeIntervals is not reported, and a member that returns is shown at once. A crash is then known
+// after four ProbeIntervals. hashicorp/memberlist waits longer if SuspicionMult is above 4; set
+// RestartTolerance to match that.
 //
-// HideRestarts sets RestartTolerance and FlapHold if they are zero. This tolerance follows later changes of
-// ProbeInterval, unless the program sets another RestartTolerance. Call it before Create, and on all
-// members, because the peers that detect a crash declare the member dead for the whole cluster. A second call does
-// nothing, and neither does a call on a nil Config.
+// HideRestarts sets RestartTolerance and FlapHold if they are zero. This tolerance follows later
+// changes of ProbeInterval, unless the program sets another RestartTolerance. Call it before
+// Create, and on all members, because the peers that detect a crash declare the member dead for the
+// whole cluster. A second call does nothing, and neither does a call on a nil Config.
 func (c *Config) HideRestarts() {
 	if c == nil || c.hiding.on {
 		return
@@ -57,7 +59,8 @@ func (c *Config) defaultRestartTolerance() time.Duration {
 	return restartIntervals * min(period(c.ProbeInterval), longestProbe)
 }
 
-// toleranceIsChosen reports whether RestartTolerance is the program's value, and not that of HideRestarts.
+// toleranceIsChosen reports whether the program has set RestartTolerance itself, as opposed to
+// keeping the default from HideRestarts.
 func (c *Config) toleranceIsChosen() bool {
 	return !c.hiding.on || c.RestartTolerance != c.hiding.tolerance
 }

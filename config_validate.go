@@ -47,24 +47,24 @@ func (c *Config) check() *validator {
 	return v
 }
 
-// validator collects the complaints of its methods, each of which checks some fields.
+// validator collects the errors in a Config. Each of its checking methods covers a few fields.
 type validator struct {
 	c    *Config
-	errs []error // all complaints
+	errs []error // all errors
 
-	// Each complaint is also in one of these.
+	// Each error of errs is also in one of these two lists. Create fails only for the fatal ones.
 	fatal     []error
 	tolerated []mistake
 }
 
-// mistake is a complaint with which Create starts all the same.
+// mistake is an error in the Config that Create only logs as a warning.
 type mistake struct {
 	err    error
 	effect string // what the node does instead
-	fix    func() // changes the Config; nil if its readers cope with the value
+	fix    func() // corrects the Config; nil if the code that reads the field handles the value
 }
 
-// tolerateIf lets Create start in spite of the latest complaint, if ok is true.
+// tolerateIf turns the latest error into a warning if ok is true, so that Create still starts.
 func (v *validator) tolerateIf(ok bool, effect string, fix func()) {
 	if last := len(v.fatal) - 1; ok {
 		v.tolerated = append(v.tolerated, mistake{v.fatal[last], effect, fix})
@@ -72,7 +72,7 @@ func (v *validator) tolerateIf(ok bool, effect string, fix func()) {
 	}
 }
 
-// fixAndWarn changes the Config where the tolerated mistakes need it, and logs each of them.
+// fixAndWarn logs each tolerated mistake, and corrects the Config if the mistake has a fix.
 func (v *validator) fixAndWarn(log *logs.Logger) {
 	for _, m := range v.tolerated {
 		if m.fix != nil {
@@ -82,13 +82,13 @@ func (v *validator) fixAndWarn(log *logs.Logger) {
 	}
 }
 
-// complain adds a complaint about a field. A value that must stay secret is passed as
-// nil.
+// complain records an error about a field. Pass nil as the value if it must stay secret.
 func (v *validator) complain(field string, value any, format string, args ...any) {
 	v.complainVerbatim(field, value, "memberlist: "+format, args...)
 }
 
-// complainVerbatim is complain without the prefix, for the texts of v0.7.0.
+// complainVerbatim is complain without the prefix "memberlist: ". It is for error texts that must
+// match those of hashicorp/memberlist.
 func (v *validator) complainVerbatim(field string, value any, format string, args ...any) {
 	err := &ConfigError{Field: field, Value: value, Err: fmt.Errorf(format, args...)}
 	v.errs = append(v.errs, err)
@@ -118,7 +118,7 @@ func (v *validator) secrets() {
 		v.complain("SecretKey", nil, "SecretKey and KeySource exclude each other; keys for the case that KeySource fails at the start belong in Keyring")
 	}
 	if err := ValidateKey(key); err != nil {
-		// No value: a key with a mistake in it is a secret, too.
+		// Leave the value out of the error: an invalid key is still a secret.
 		v.complainVerbatim("SecretKey", nil, "%w", err)
 	}
 }
@@ -197,7 +197,8 @@ func (v *validator) addresses() {
 	v.port("BindPort", c.BindPort, c.Transport == nil)
 	v.port("AdvertisePort", c.AdvertisePort, c.Transport == nil && c.AdvertiseAddr != "")
 	if c.Transport == nil {
-		// A custom transport gives these texts a meaning of its own, or none.
+		// Check the addresses only for the built-in transport. A custom transport may interpret
+		// them differently, or ignore them.
 		if _, err := resolve.ParseIP(c.bindAddr()); err != nil {
 			v.complain("BindAddr", c.BindAddr, "BindAddr %q is not an IP address", c.BindAddr)
 			v.tolerateIf(true, listensEverywhere, nil)
@@ -227,12 +228,13 @@ func (v *validator) port(field string, port int, needed bool) {
 	}
 }
 
-// shortestTime is below every useful duration, and above most numbers that
-// have lost their unit.
+// shortestTime is the shortest valid duration. It is below every useful setting, and above most
+// numbers that were written without a unit, such as 500 for 500 ms.
 const shortestTime = 10 * time.Microsecond
 
-// fallbackInterval replaces an interval below shortestTime, which would keep a CPU busy. It is short,
-// because the program may rely on what it got from v0.7.0: rounds without a pause.
+// fallbackInterval replaces an interval below shortestTime, which would keep a CPU busy. It is
+// still short, because hashicorp/memberlist runs such rounds back to back, and the program may rely
+// on that speed.
 const fallbackInterval = 10 * time.Millisecond
 
 const (
@@ -246,8 +248,8 @@ func (v *validator) timing() {
 	for _, f := range []struct {
 		field    string
 		value    *time.Duration
-		negative int           // what a negative value is
-		ifShort  time.Duration // replaces a value below shortestTime, unless that is refused
+		negative int           // how a negative value is treated: refused, tolerated or off
+		ifShort  time.Duration // the replacement for a value below shortestTime, or refused
 	}{
 		{"TCPTimeout", &c.TCPTimeout, refused, refused},
 		{"PushPullInterval", &c.PushPullInterval, tolerated, fallbackInterval},

@@ -33,14 +33,13 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// Create starts a node. Its cluster has no other member until Join connects it with
-// others.
+// Create starts a node. Its cluster has no other member until Join connects it with others.
 //
-// Create refuses a Config about which Config.Validate complains, except for the mistakes
-// that Config lists: about those it logs a warning. It returns
-// ErrMetaTooLarge if the metadata is too large. Other errors come from
-// KeySource, the transport and its address. When Create fails, it leaves nothing running or bound. A
-// Transport that the caller supplied stays open and belongs to the caller.
+// Create refuses a Config about which Config.Validate complains, except for the mistakes that
+// Config lists: about those it logs a warning. It returns ErrMetaTooLarge if the metadata is too
+// large. Other errors come from KeySource, the transport and its address. When Create fails, it
+// leaves nothing running or bound. A Transport that the caller supplied stays open and belongs to
+// the caller.
 //
 // Create keeps conf and reads it as long as the node runs. See Config for the changes that are
 // possible meanwhile. Create itself may set Keyring, BindPort and AdvertisePort.
@@ -103,7 +102,8 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 	} else {
 		m.warnIfPublic(self)
 	}
-	if t, ok := transport.(interface{ reportTo(*meter.Meter) }); ok { // a NetTransport, or a type that embeds one
+	// The transport has reportTo if it is a NetTransport, or a type that embeds one.
+	if t, ok := transport.(interface{ reportTo(*meter.Meter) }); ok {
 		t.reportTo(metrics)
 	}
 	m.warnIfToleranceIsCut()
@@ -118,11 +118,11 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 		}
 	}
 	m.driver.Step(func(s *core.Core, now time.Time) { s.Start(now, (*swim.Node)(member)) })
-	m.inbox.AwaitEvents(context.Background(), 0, 0) // for as long as NotifyJoin takes
+	m.inbox.AwaitEvents(context.Background(), 0, 0) // waits for NotifyJoin, without a time limit
 	log.Write(logs.Protection, conf.protection(m.channel.MutualTLS))
 	conf.checkProtection(log, m.channel.MutualTLS)
 	m.diagnoser().publish()
-	// The loops begin after Start, because before it this node could not answer.
+	// Start the loops only after Core.Start, because the node cannot answer messages before that.
 	m.life.Loop(func() { packet.Serve(m.reader, transport.PacketCh()) })
 	m.life.Loop(func() { m.streams.Serve(transport.StreamCh(), m.pushPull.Answer) })
 	if keys != nil {
@@ -133,14 +133,14 @@ func create(conf *Config, log *logs.Logger, transport Transport, keys *seal.Sour
 		t.log.BelongTo(log.Problems())
 		reader := m.reader
 		t.deliverTo(func(p *Packet) { reader.Receive((*packet.Packet)(p)) })
-		timer = sockets.NewTimer(m.life.Context()) // real sockets, so the clock is real too
+		timer = sockets.NewTimer(m.life.Context()) // real sockets imply a real clock
 	}
 	m.life.Loop(func() { m.driver.Run(p, timer) })
 	return m, nil
 }
 
-// connect makes the parts, from the ground up. Each gets the parts below it, and functions that read the settings
-// that it needs from the Config. None gets m.
+// connect creates the components of the node in dependency order. Each gets the components that it
+// depends on, and functions that read its settings from the Config. None of them gets m.
 func (m *Memberlist) connect(prog *program, self *swim.Node, log *logs.Logger, metrics *meter.Meter) {
 	conf, lifecycle := m.config, m.life
 	var nodeInbox *inbox.Inbox
@@ -208,13 +208,15 @@ func (m *Memberlist) connect(prog *program, self *swim.Node, log *logs.Logger, m
 	nodeDriver.Connect(m.outputs())
 }
 
-// afterStartup gossips what the program has prepared during inbox.Startup.
+// afterStartup runs when the startup grace period (inbox.Startup) expires. It gossips the metadata
+// and broadcasts that the program has prepared during that period.
 func afterStartup(s *core.Core, now time.Time) {
 	s.AnnounceWrittenMeta(now)
 	s.ExpectBroadcasts(now)
 }
 
-// outputs says which part carries out which effect of a step.
+// outputs tells the driver which component carries out each effect of a protocol step, such as
+// sending a packet or delivering an event.
 func (m *Memberlist) outputs() driver.Outputs {
 	conf := m.config
 	lifecycle := m.life
@@ -238,7 +240,8 @@ func (m *Memberlist) outputs() driver.Outputs {
 		Sign:          id.Wake,
 		Pong:          (&program{config: conf, life: lifecycle}).Pong,
 		Gossiping:     sender.Gossiping,
-		// Each goroutine ends at its stream's deadline at the latest, or when Shutdown closes the stream.
+		// Each dial runs on its own goroutine. That goroutine ends at the connection's deadline at
+		// the latest, or when Shutdown closes the connection.
 		Dial: func(dial swim.Dial) {
 			lifecycle.LoopThenWork(func() (notifyUser func()) {
 				switch dial.Kind {
@@ -265,8 +268,8 @@ func (m *Memberlist) outputs() driver.Outputs {
 	}
 }
 
-// attachable is a transport of package tlstransport or quictransport. These report the connections
-// that they refuse in the log and the metrics of the node.
+// attachable is a transport of package tlstransport or quictransport. Attach gives it the node's
+// log and metrics, where it reports the connections that it refuses.
 type attachable interface {
 	Attach(name string, log *logs.Logger, meter *meter.Meter) (keepsNonMembersOut bool)
 }
@@ -275,7 +278,7 @@ type attachable interface {
 // numbers that this node sends.
 func unpredictable() *rand.Rand {
 	var seed [32]byte
-	crand.Read(seed[:]) // never returns an error: it ends the process instead
+	crand.Read(seed[:]) // never returns an error: on failure it crashes the process
 	return rand.New(rand.NewChaCha8(seed))
 }
 
@@ -300,8 +303,8 @@ func installKey(conf *Config) error {
 
 func newLogger(c *Config) *logs.Logger { return logs.New(c.Slog, c.Logger, c.LogOutput) }
 
-// openTransport returns the transport of the caller, or opens a NetTransport. own reports
-// that it has opened one.
+// openTransport returns Config.Transport, or opens a NetTransport if that is nil. own is true if it
+// has opened one.
 func openTransport(conf *Config, log *logs.Logger) (t Transport, own bool, err error) {
 	if conf.Transport != nil {
 		return conf.Transport, false, nil
@@ -325,7 +328,7 @@ func openTransport(conf *Config, log *logs.Logger) (t Transport, own bool, err e
 	return nt, true, nil
 }
 
-// advertised asks the transport which address to announce.
+// advertised asks the transport for the address and port to advertise, and validates them.
 func advertised(conf *Config, transport Transport, log *logs.Logger) (net.IP, uint16, error) {
 	port := conf.AdvertisePort
 	if port == 0 {
@@ -347,10 +350,12 @@ func advertised(conf *Config, transport Transport, log *logs.Logger) (net.IP, ui
 	return slices.Clone(ip), uint16(port), nil
 }
 
-// setVersions fills in the six version bytes. It ignores vsn if it has fewer.
+// setVersions sets the six protocol and delegate versions of n. It does nothing if vsn has fewer
+// than six bytes.
 func (n *Node) setVersions(vsn []byte) { (*swim.Node)(n).SetVersions(vsn) }
 
-// sharedAddresses are not public: providers use them behind their own NAT (RFC 6598).
+// sharedAddresses is the range for carrier-grade NAT (RFC 6598). It is not public, although
+// netip.Addr.IsPrivate does not include it.
 var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
 
 // warnIfPublic logs a warning if this node has a public address and no encryption.
@@ -363,8 +368,9 @@ func (m *Memberlist) warnIfPublic(n *Node) {
 	}
 }
 
-// warnIfToleranceIsCut logs that a suspicion may end before RestartTolerance. That is no error,
-// because suspicions last longer in larger clusters.
+// warnIfToleranceIsCut warns if the suspicion timeout can expire before RestartTolerance, so that a
+// restarting member is declared dead sooner than configured. This is only a warning, because the
+// timeout grows with the cluster size.
 func (m *Memberlist) warnIfToleranceIsCut() {
 	p := m.config.coreParams()
 	_, shortest, _ := p.SuspicionTimes(1)

@@ -17,7 +17,7 @@ import (
 // is noticed within seconds, at the price of a little steady traffic. Name is the host
 // name, or empty if the system does not tell it.
 func DefaultLANConfig() *Config {
-	hostname, _ := os.Hostname() // Validate complains about an empty name
+	hostname, _ := os.Hostname() // on an error Name is empty, which Validate reports
 	return &Config{
 		Name:                    hostname,
 		BindAddr:                defaultBindAddr,
@@ -77,7 +77,7 @@ func DefaultLocalConfig() *Config {
 	return c
 }
 
-// The values that replace a zero where zero cannot work.
+// Defaults for the Config fields in which zero is not a usable value.
 const (
 	defaultBindAddr                = "0.0.0.0"
 	defaultPort                    = 7946
@@ -96,9 +96,8 @@ const (
 	defaultHealTimeout             = 72 * time.Hour
 )
 
-// The methods below return a setting with its default in place of zero. This package
-// calls them at each use, because programs change the fields at run time. A negative
-// value counts as zero.
+// The methods below return a setting, or its default if the field is zero or negative. They are
+// called at each use, because programs change the fields at run time.
 
 func (c *Config) bindAddr() string            { return cmp.Or(c.BindAddr, defaultBindAddr) }
 func (c *Config) tcpTimeout() time.Duration   { return positive(c.TCPTimeout, defaultTCPTimeout) }
@@ -125,7 +124,7 @@ func (c *Config) usesNetTransport() bool {
 	return ok || c.Transport == nil
 }
 
-// wires returns how many wires this node opens.
+// wires returns how many crash-detection connections (Config.Wires) this node opens.
 func (c *Config) wires() int {
 	if c.Wires == 0 && c.usesNetTransport() {
 		return swim.DefaultWires
@@ -133,10 +132,11 @@ func (c *Config) wires() int {
 	return min(max(0, c.Wires), swim.MaxWires)
 }
 
-// unlessOff returns def for zero, and zero for a negative value, which switches the setting off.
+// unlessOff returns v if it is positive, def if it is zero, and zero if it is negative, which means
+// that the setting is switched off.
 func unlessOff(v, def time.Duration) time.Duration { return max(0, cmp.Or(v, def)) }
 
-// positive returns def unless v is positive.
+// positive returns v if it is positive, and def otherwise.
 func positive[T ~int | ~int64](v, def T) T {
 	if v <= 0 {
 		return def
@@ -144,32 +144,33 @@ func positive[T ~int | ~int64](v, def T) T {
 	return v
 }
 
-// The longest durations that the protocol gets. It multiplies durations, some by the
-// number of members, and a deadline that overflows would lie in the past.
+// Upper limits for the durations that are passed to the protocol. The protocol multiplies
+// durations, some by the number of members, and a deadline that overflows would lie in the past.
 const (
 	longestPeriod = 365 * 24 * time.Hour
 	longestProbe  = 24 * time.Hour
 	longestHeal   = 240 * time.Hour
 
-	// suspicionRoom is the largest product of SuspicionMult and ProbeInterval.
-	// swim.Params.SuspicionTimes multiplies it by 1000·log10(n), which is below 6000, before
-	// it divides by 1000.
+	// suspicionRoom limits SuspicionMult × ProbeInterval, so that swim.Params.SuspicionTimes cannot
+	// overflow when it multiplies that by 1000·log10(n), which is below 6000.
 	suspicionRoom = math.MaxInt64 / 6000
 )
 
-// period returns d within the range from zero to longestPeriod.
+// period clamps d to the range from zero to longestPeriod.
 func period(d time.Duration) time.Duration { return min(max(0, d), longestPeriod) }
 
-// A node that announces flags, for example for wires, starts at flaggedIncarnation, because v0.7.0
-// starts at 1. If v0.7.0 takes the node's place, it must refute the old record. So all members learn
-// that the flags are gone. Otherwise they would go on to use wires or encryption version 2 with
-// v0.7.0, which logs both as errors. Versions of this library that read no short records start at 2,
-// and must refute the old record too.
+// flaggedIncarnation is the first incarnation of a node that advertises feature flags, such as
+// crash-detection connections or encryption version 2.
+//
+// It is above 1, where hashicorp/memberlist starts. So if the node restarts with that library, the
+// new process must refute its old record, and all members learn that the flags are gone. Otherwise
+// they would keep using these features, which hashicorp/memberlist logs as errors. For the same
+// reason it is above 2, where our older releases without swim.FlagShort start.
 const flaggedIncarnation = 3
 
-// coreParams returns the settings of the protocol. Defaults replace the zeros that cannot
-// work, zero stands for everything that is switched off, nothing is negative and nothing
-// overflows.
+// coreParams converts the Config to the settings of the protocol. In the result, defaults replace
+// unusable zeros, zero means "switched off", no value is negative, and none is large enough to
+// overflow.
 func (c *Config) coreParams() swim.Params {
 	_, isSerf := c.Delegate.(layer.Tagged)
 	params := swim.Params{
@@ -223,18 +224,19 @@ func (c *Config) coreParams() swim.Params {
 	}
 	_, params.AlwaysCompare = c.Delegate.(StateDigester)
 	if params.GossipNodes == 0 {
-		params.GossipInterval = 0 // or the protocol would wake up for nothing
+		params.GossipInterval = 0 // otherwise the gossip timer would fire with nothing to do
 	}
-	// Without probing, SuspicionTimes computes with an interval of 1 s. It multiplies by
-	// SuspicionMaxMult after the division by 1000, so this may be 1000 times larger.
+	// Limit both multipliers so that SuspicionTimes cannot overflow. Without probing, it uses an
+	// interval of 1 s. It applies SuspicionMaxMult after it has divided by 1000, so the limit for
+	// that multiplier is 1000 times larger.
 	room := int64(suspicionRoom / cmp.Or(params.ProbeInterval, time.Second))
 	params.SuspicionMult = int(min(int64(params.SuspicionMult), room))
 	params.SuspicionMaxMult = int(min(int64(params.SuspicionMaxMult), 1000*(room/int64(params.SuspicionMult))))
 	return params
 }
 
-// maxPacketOverhead returns the largest number of bytes in a packet that are not messages.
-// Compression adds none, because it only replaces what it makes smaller.
+// maxPacketOverhead returns the most bytes that headers, checksum, label and encryption add to a
+// packet. Compression adds none, because it is used only when it makes the packet smaller.
 func (c *Config) maxPacketOverhead(encrypted bool) int {
 	n := wire.CompoundHeaderLen + wire.ChecksumLen
 	if c.Label != "" {
@@ -257,8 +259,8 @@ func (c *Config) packetSize() int {
 	return c.udpBufferSize()
 }
 
-// packetRoom returns how many bytes of messages, each with 2 more for its length, fit
-// into one packet to any member.
+// packetRoom returns how many bytes of a packet are left for messages, whichever member receives
+// it. Each message also takes 2 of these bytes for its length.
 func (c *Config) packetRoom() int {
 	return max(0, c.packetSize()-c.maxPacketOverhead(c.EncryptionEnabled()))
 }
@@ -286,13 +288,15 @@ func (c *Config) checkName(name string) error {
 
 func (c *Config) bindPort() uint16 { return uint16(c.BindPort) }
 
-// startupGrace returns the duration of inbox.Startup: the time to the first gossip or probe of hashicorp/memberlist,
-// and a second at most.
+// startupGrace returns the length of the startup grace period (inbox.Startup), in which gossip does
+// not call the Delegate. It lasts until hashicorp/memberlist would first gossip or probe after a
+// join, but a second at most.
 func (c *Config) startupGrace() time.Duration {
 	return min(c.GossipInterval, positive(c.ProbeInterval, time.Second), time.Second)
 }
 
-// flapHoldMult returns the longest hold, in FlapHolds: see Config.FlapHold.
+// flapHoldMult returns the longest time for which a flapping member is hidden, as a multiple of
+// Config.FlapHold.
 func (c *Config) flapHoldMult() int {
 	if c.FlapHold == 0 {
 		return 2

@@ -2,20 +2,19 @@ package memberlist
 
 import "time"
 
-// Delegate supplies the metadata and user data of this node, and receives those of
-// others.
+// Delegate supplies the metadata and user data of this node, and receives those of others.
 //
-// A program that only has metadata needs no Delegate: see [ConfigAdditions.Meta]. A type that embeds [NopDelegate] needs only
-// some of the methods. A layer that must not share the Delegate with the program uses [Memberlist.OpenChannel].
+// A program that only has metadata needs no Delegate: see [ConfigAdditions.Meta]. A type that
+// embeds [NopDelegate] needs only some of the methods. A layer that must not share the Delegate
+// with the program uses [Memberlist.OpenChannel].
 //
 // # Rules for all callbacks
 //
-// While the program's code runs, the library holds no lock that its own methods need. Calls may begin
-// before Create has returned, and none begins after Shutdown has returned. Each method of
-// a Delegate may be called at the same time as itself.
+// While the program's code runs, the library holds no lock that its own methods need. Calls may
+// begin before Create has returned, and none begins after Shutdown has returned. Each method of a
+// Delegate may be called at the same time as itself.
 //
-// A "tell" reports something, a "veto" may refuse it with an error, and an "ask" wants
-// an answer.
+// A "tell" reports something, a "veto" may refuse it with an error, and an "ask" wants an answer.
 //
 //	method                               kind  goroutine                       may call
 //	NotifyJoin, NotifyLeave,             tell  one event at a time, in the     everything
@@ -33,11 +32,11 @@ import "time"
 //	GetBroadcasts, AckPayload            ask   packet path: must not block     what does not wait
 //	SelectNodes, Config.Zone             ask   timers: must not block          what does not wait
 //
-// These methods wait: Join, JoinIf, JoinUntil, LookupSeeds, Leave, SetMeta, UpdateNode, Ping, Between, PeerProbes,
-// Readiness, ReloadKeys, SendReliable, Shutdown, and their forms with a context. SendBestEffort
-// and SendToAddress wait only for the transport; a NetTransport waits for DNS if the address has a
-// host name. Deprecated methods wait like their successors. The other methods, and those of
-// TransmitLimitedQueue, do not wait when a delegate calls them.
+// These methods wait: Join, JoinIf, JoinUntil, LookupSeeds, Leave, SetMeta, UpdateNode, Ping,
+// Between, PeerProbes, Readiness, ReloadKeys, SendReliable, Shutdown, and their forms with a
+// context. SendBestEffort and SendToAddress wait only for the transport; a NetTransport waits for
+// DNS if the address has a host name. Deprecated methods wait like their successors. The other
+// methods, and those of TransmitLimitedQueue, do not wait when a delegate calls them.
 //
 // Set the delegates up before Create. For programs that finish this after Join, gossip has a grace
 // period: it calls GetBroadcasts and NotifyMsg only one GossipInterval, or a second at most, after
@@ -47,12 +46,11 @@ import "time"
 //
 // # Slow callbacks
 //
-// A slow "tell" delays only the calls behind it: the node goes on answering pings,
-// probing and refuting. The log names a callback that runs for more than ten seconds.
-// When more than a thousand events wait ([Status.EventBacklog]), the library merges further ones
-// (see [EventDelegate]), and leaves out conflicts and round trip times. User messages from UDP
-// wait up to HandoffQueueDepth, and user data from TCP up to 64 MiB. Further user data is
-// dropped and counted.
+// A slow "tell" delays only the calls behind it: the node goes on answering pings, probing and
+// refuting. The log names a callback that runs for more than ten seconds. When more than a thousand
+// events wait ([Status.EventBacklog]), the library merges further ones (see [EventDelegate]), and
+// leaves out conflicts and round trip times. User messages from UDP wait up to HandoffQueueDepth,
+// and user data from TCP up to 64 MiB. Further user data is dropped and counted.
 type Delegate interface {
 	// NodeMeta returns metadata about this node, which others see in Node.Meta. It must not
 	// be longer than limit, which is MetaMaxSize; otherwise Create or UpdateNode fails with
@@ -100,17 +98,17 @@ type Delegate interface {
 	MergeRemoteState(buf []byte, join bool)
 }
 
-// StateDigester is a Delegate that can tell cheaply whether two nodes have the same user state. When their
-// digests are equal, a periodic push/pull calls neither LocalState nor MergeRemoteState. That holds in clusters of any
-// size. The states are still sent in a join, when the member lists differ widely, and when a member runs
-// hashicorp/memberlist.
+// StateDigester is a Delegate that can tell cheaply whether two nodes have the same user state.
+// When their digests are equal, a periodic push/pull calls neither LocalState nor MergeRemoteState.
+// That holds in clusters of any size. The states are still sent in a join, when the member lists
+// differ widely, and when a member runs hashicorp/memberlist.
 type StateDigester interface {
 	Delegate
 
-	// StateDigest returns a hash of what LocalState would return, of any length. Equal digests must mean
-	// that the nodes have nothing to tell each other, so a counter that each node raises by itself is no digest.
-	// Sort a map before you hash it.
-	// If the result is empty, the state is sent. Both sides of a push/pull call StateDigest, so it should be cheap.
+	// StateDigest returns a hash of what LocalState would return, of any length. Equal digests must
+	// mean that the nodes have nothing to tell each other, so a counter that each node raises by
+	// itself is no digest. Sort a map before you hash it. If the result is empty, the state is
+	// sent. Both sides of a push/pull call StateDigest, so it should be cheap.
 	StateDigest() []byte
 }
 
@@ -157,18 +155,18 @@ func (NopDelegate) AckPayload() []byte { return nil }
 // NotifyPingComplete does nothing.
 func (NopDelegate) NotifyPingComplete(other *Node, rtt time.Duration, payload []byte) {}
 
-// EventDelegate is told when members join, leave and change, one event at a time and in
-// order.
+// EventDelegate is told when members join, leave and change, one event at a time and in order.
 //
-// To follow the members in a loop instead, use [Memberlist.Subscribe], or [Memberlist.FollowMembers] to see suspicions too.
+// To follow the members in a loop instead, use [Memberlist.Subscribe], or
+// [Memberlist.FollowMembers] to see suspicions too.
 //
 // # Events and the member list
 //
-// Members, Member, NumMembers and LocalNode show a change as soon as its event has been
-// delivered. Inside NotifyJoin(n) the list does not contain n yet: for all delegates the list
-// is what the delivered events add up to, and their calls never wait. Any other goroutine waits
-// for the event callback in progress. So a worker that the callback wakes sees the change, and
-// a program that finds a new member knows that NotifyJoin has returned for it.
+// Members, Member, NumMembers and LocalNode show a change as soon as its event has been delivered.
+// Inside NotifyJoin(n) the list does not contain n yet: for all delegates the list is what the
+// delivered events add up to, and their calls never wait. Any other goroutine waits for the event
+// callback in progress. So a worker that the callback wakes sees the change, and a program that
+// finds a new member knows that NotifyJoin has returned for it.
 //
 // That wait has a limit, [ConfigAdditions.MembersWait], because the callback may be waiting for the
 // reader. If a callback outlasts it, the node logs a warning, and for a while readers see each
@@ -181,19 +179,17 @@ func (NopDelegate) NotifyPingComplete(other *Node, rtt time.Duration, payload []
 // [Create], Join, Leave, SetMeta and UpdateNode return after the events that they caused. There are
 // two exceptions, because a callback cannot wait for itself:
 //
-//   - When an event callback calls the method, or a goroutine that the callback has
-//     started, the method does not wait for events while that callback runs.
-//   - When one event callback takes longer than ten seconds, these methods
-//     wait for it no longer, because it may be waiting for them in a way that the library
-//     cannot see.
+//   - When an event callback calls the method, or a goroutine that the callback has started, the
+//     method does not wait for events while that callback runs.
+//   - When one event callback takes longer than ten seconds, these methods wait for it no longer,
+//     because it may be waiting for them in a way that the library cannot see.
 //
-// In both cases the events follow later. MergeRemoteState always comes after the events
-// about the members of the same push/pull. So here it follows later too, and not before
-// Join returns.
+// In both cases the events follow later. MergeRemoteState always comes after the events about the
+// members of the same push/pull. So here it follows later too, and not before Join returns.
 //
-// When more than a thousand events wait, because these methods are slow, further events
-// about one member are merged. If it joins and leaves meanwhile, neither is reported. But
-// the events always add up to Members, whatever the speed of these methods.
+// When more than a thousand events wait, because these methods are slow, further events about one
+// member are merged. If it joins and leaves meanwhile, neither is reported. But the events always
+// add up to Members, whatever the speed of these methods.
 type EventDelegate interface {
 	// NotifyJoin is called when a node becomes a member: it was unknown, dead or
 	// left. The first is this node itself, before Create returns.
@@ -218,17 +214,16 @@ type EventDelegate interface {
 // AliveDelegate may refuse members one by one. It does not see the member list:
 // use a MergeDelegate to judge a whole cluster.
 type AliveDelegate interface {
-	// NotifyAlive is called for every claim that a node is alive, whether it comes by packet
-	// or push/pull and whether it changes anything or not. In a large cluster, a push/pull may carry
-	// only the members that differ. Create, SetMeta and UpdateNode call it about this
-	// node itself. peer is private to the call, and its State is always StateAlive.
+	// NotifyAlive is called for every claim that a node is alive, whether it comes by packet or
+	// push/pull and whether it changes anything or not. In a large cluster, a push/pull may carry
+	// only the members that differ. Create, SetMeta and UpdateNode call it about this node itself.
+	// peer is private to the call, and its State is always StateAlive.
 	//
 	// An error drops the claim and is logged. If it is about this node, Create succeeds
-	// nevertheless, and this node takes part without being a member; UpdateNode returns the
-	// error.
+	// nevertheless, and this node takes part without being a member; UpdateNode returns the error.
 	//
-	// NotifyAlive runs on a goroutine that reads packets or exchanges state. It may be
-	// called at the same time as itself.
+	// NotifyAlive runs on a goroutine that reads packets or exchanges state. It may be called at
+	// the same time as itself.
 	NotifyAlive(peer *Node) error
 }
 
@@ -277,9 +272,10 @@ type PingDelegate interface {
 	NotifyPingComplete(other *Node, rtt time.Duration, payload []byte)
 }
 
-// NodeSelectionDelegate chooses the members that get gossip and push/pulls from this node. For example,
-// it can let only a few chosen members carry gossip between zones. Config.Zone is simpler, and cheaper in
-// a large cluster. Probes and indirect probes ignore the delegate, because they must reach all members.
+// NodeSelectionDelegate chooses the members that get gossip and push/pulls from this node. For
+// example, it can let only a few chosen members carry gossip between zones. Config.Zone is simpler,
+// and cheaper in a large cluster. Probes and indirect probes ignore the delegate, because they must
+// reach all members.
 type NodeSelectionDelegate interface {
 	// SelectNodes receives every known node, including this one and dead and left ones.
 	// Targets are chosen at random from selected. Unless it is nil, preferred is always
@@ -342,16 +338,16 @@ func (c *ChannelEventDelegate) NotifyLeave(n *Node) { c.send(NodeLeave, n) }
 // NotifyUpdate sends a NodeUpdate event.
 func (c *ChannelEventDelegate) NotifyUpdate(n *Node) { c.send(NodeUpdate, n) }
 
-// send copies the node, because programs tend to write to what they receive.
+// send sends the event with a copy of n, because programs often modify the node that they receive.
 func (c *ChannelEventDelegate) send(event NodeEventType, n *Node) {
 	node := *n
 	c.Ch <- NodeEvent{Event: event, Node: &node}
 }
 
-// toChannel makes ChannelEventDelegate a channelDelegate.
+// toChannel is a marker method: it makes ChannelEventDelegate implement channelDelegate.
 func (*ChannelEventDelegate) toChannel() {}
 
-// channelDelegate is a ChannelEventDelegate, or a type of the program that embeds one.
+// channelDelegate matches a ChannelEventDelegate, and any type of the program that embeds one.
 type channelDelegate interface{ toChannel() }
 
 // NodeEvent is an event about a node.
@@ -378,8 +374,8 @@ func (e NodeEvent) String() string {
 	return "fail " + e.Node.Name
 }
 
-// NodeEventType says what happened to a node. It prints as a number, as in hashicorp/memberlist. For
-// words, print the NodeEvent, which also tells a node that left from one that failed.
+// NodeEventType says what happened to a node. It prints as a number, as in hashicorp/memberlist.
+// For words, print the NodeEvent, which also tells a node that left from one that failed.
 type NodeEventType int
 
 const (

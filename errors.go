@@ -10,9 +10,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// The text of an error begins with "memberlist: ", and goes on in lower case or with a field's name.
-// There are two exceptions. A cause, which stands inside another error or a log line, has no prefix.
-// And a text that programs for hashicorp/memberlist look for stays as they expect it.
+// An error text begins with "memberlist: ", followed by a lower-case word or a field name. There
+// are two exceptions. An error that only appears inside another error or a log line has no prefix.
+// A text that programs written for hashicorp/memberlist search for keeps its wording.
 
 // Errors to test for with errors.Is. They are usually wrapped in an error that names the
 // operation and the member or address.
@@ -68,9 +68,9 @@ var (
 	// SealPreferred works with both.
 	ErrSealPolicy = reason.ErrSealPolicy
 
-	// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]: it is
-	// missing, or its certificate is from another authority or has expired. The error says which. This node
-	// has merged nothing.
+	// ErrIdentity is matched by the error of Join when either side refuses the other's [Identity]:
+	// it is missing, or its certificate is from another authority or has expired. The error says
+	// which. This node has merged nothing.
 	ErrIdentity = reason.ErrIdentity
 
 	// ErrMergeRejected is matched by the error of Join when the MergeDelegate of either side
@@ -100,7 +100,8 @@ var (
 	// ErrChannelClosed is returned by Channel.Send after Close. Nothing was sent.
 	ErrChannelClosed = reason.ErrChannelClosed
 
-	// ErrNoChannel is returned by Channel.Send for a member that advertises no channel. Nothing was sent.
+	// ErrNoChannel is returned by Channel.Send for a member that advertises no channel. Nothing was
+	// sent.
 	ErrNoChannel = reason.ErrNoChannel
 )
 
@@ -199,19 +200,18 @@ func (e *ConfigError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *ConfigError) Unwrap() error { return e.Err }
 
-// The errors of Leave and UpdateNode when their time is up. Monitoring systems look for
-// these texts.
+// The timeout errors of Leave and UpdateNode. Do not change their texts: monitoring systems search
+// for them.
 var (
 	errLeaveTimeout  error = reason.TimeoutError("leave broadcast")
 	errUpdateTimeout error = reason.TimeoutError("update broadcast")
 )
 
-// errorList is several errors, in the text form that programs parse.
+// errorList combines several errors. Do not change the format of its text: programs parse it.
 type errorList []error
 
 func (l errorList) Error() string { return listErrors(l) }
 
-// Unwrap returns the errors.
 func (l errorList) Unwrap() []error { return l }
 
 // listErrors returns a line with the number of errors, and a line for each of them.
@@ -229,7 +229,7 @@ func listErrors(errs []error) string {
 	return b.String()
 }
 
-// metaTooLarge returns the error for n bytes of metadata.
+// metaTooLarge returns ErrMetaTooLarge with the size n of the metadata in bytes.
 func metaTooLarge(n int) error {
 	return fmt.Errorf("%w: %d bytes, at most %d", ErrMetaTooLarge, n, MetaMaxSize)
 }

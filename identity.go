@@ -25,30 +25,32 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Identity is a member's own key, and its rules for the keys of other members. A member signs its address,
-// its metadata and its leave message. Members with an Identity let no other node change these, even if
-// that node has the cluster's key. Members without one, and those of hashicorp/memberlist, can stay in the
-// cluster until Require is set.
+// Identity is a member's own key, and its rules for the keys of other members. A member signs its
+// address, its metadata and its leave message. Members with an Identity let no other node change
+// these, even if that node has the cluster's key. Members without one, and those of
+// hashicorp/memberlist, can stay in the cluster until Require is set.
 //
-// Without Authorities, a node trusts the first key that it sees for a name, until that member has failed or left.
-// That protects living members, but any holder of the cluster's key can take a free name. With Authorities and
-// Require, only certified members get in.
+// Without Authorities, a node trusts the first key that it sees for a name, until that member has
+// failed or left. That protects living members, but any holder of the cluster's key can take a free
+// name. With Authorities and Require, only certified members get in.
 //
-// Suspect, dead and user messages are not signed. Printing an Identity, also with log/slog, shows no secret.
+// Suspect, dead and user messages are not signed. Printing an Identity, also with log/slog, shows
+// no secret.
 type Identity struct {
-	// Key is an Ed25519 key, such as an ed25519.PrivateKey. It signs once for each change of this node and each
-	// refutation, 20 times a second at most. A slow signer delays only these and Leave.
+	// Key is an Ed25519 key, such as an ed25519.PrivateKey. It signs once for each change of this
+	// node and each refutation, 20 times a second at most. A slow signer delays only these and
+	// Leave.
 	Key crypto.Signer
 
 	// Certificate is the result of [SignMember] for this node's label, name and key, or nil.
 	Certificate []byte
 
-	// Authorities are public keys. One of them must have signed each member's certificate. Nil means that
-	// certificates are ignored.
+	// Authorities are public keys. One of them must have signed each member's certificate. Nil
+	// means that certificates are ignored.
 	Authorities []ed25519.PublicKey
 
-	// Require refuses members without a key, and with Authorities also those without a certificate. Set it
-	// when [Readiness.Unsigned] is empty.
+	// Require refuses members without a key, and with Authorities also those without a certificate.
+	// Set it when [Readiness.Unsigned] is empty.
 	Require bool
 }
 
@@ -80,16 +82,17 @@ func (id *Identity) policy() swim.IdentityPolicy {
 	return swim.IdentityPolicy{On: true, Authority: len(id.Authorities) > 0, Require: id.Require}
 }
 
-// overhead returns how many bytes the Identity adds to this node's record at most.
+// overhead returns the most bytes that the Identity adds to this node's alive message.
 func (id *Identity) overhead() int {
 	if id == nil {
 		return 0
 	}
-	return wire.MaxCredentialLen + 2 // the length takes two bytes more
+	return wire.MaxCredentialLen + 2 // the field's length prefix grows by two bytes
 }
 
-// SignMember returns a certificate. It says that name belongs to the key member, in the cluster with that
-// label, until that time. It has 68 bytes and is no secret. authority must be an Ed25519 key.
+// SignMember returns a certificate. It says that name belongs to the key member, in the cluster
+// with that label, until that time. It has 68 bytes and is no secret. authority must be an Ed25519
+// key.
 //
 // An expired certificate removes no member, but nodes that do not know the member refuse it. When
 // two keys have a certificate for one name, the certificate that lasts longer wins. So give a new
@@ -113,12 +116,14 @@ func SignMember(authority crypto.Signer, label, name string, member ed25519.Publ
 	return append(binary.BigEndian.AppendUint32(nil, end), signature...), nil
 }
 
-// MemberKey returns the public key of an alive or suspect member, so that the program can check data that the
-// member has signed. ok is false if the member has shown no key, or if this node has no [Identity]. Until
-// Identity.Require is set, the key may lack a certificate. MemberKey never waits.
+// MemberKey returns the public key of an alive or suspect member, so that the program can check
+// data that the member has signed. ok is false if the member has shown no key, or if this node has
+// no [Identity]. Until Identity.Require is set, the key may lack a certificate. MemberKey never
+// waits.
 //
-// Begin such data with a fixed prefix of your own, such as "myapp order\x00". The key also signs the member's records, which
-// begin with "memberlist ". Without a prefix, an attacker who chooses the data can get a forged record signed.
+// Begin such data with a fixed prefix of your own, such as "myapp order\x00". The key also signs
+// the member's records, which begin with "memberlist ". Without a prefix, an attacker who chooses
+// the data can get a forged record signed.
 func (m *Memberlist) MemberKey(name string) (key ed25519.PublicKey, ok bool) {
 	m.driver.Read(func(s *core.Core) {
 		if !s.Member(name).Gone() {
@@ -128,9 +133,10 @@ func (m *Memberlist) MemberKey(name string) (key ed25519.PublicKey, ok bool) {
 	return key, key != nil
 }
 
-// IdentityFile returns an Identity with the key in a file. If there is no such file, it makes one with a new
-// key, which only the owner may read. The file is in the PEM form of "openssl genpkey -algorithm ed25519". It
-// can hold the key of an authority too. On Windows a new file has the access list of its folder.
+// IdentityFile returns an Identity with the key in a file. If there is no such file, it makes one
+// with a new key, which only the owner may read. The file is in the PEM form of "openssl genpkey
+// -algorithm ed25519". It can hold the key of an authority too. On Windows a new file has the
+// access list of its folder.
 func IdentityFile(path string) (*Identity, error) {
 	text, err := usertext.ReadFile(path)
 	if err != nil && usertext.LooksLikeKey(path) {
@@ -152,8 +158,9 @@ func IdentityFile(path string) (*Identity, error) {
 	return &Identity{Key: key}, nil
 }
 
-// createIdentityFile writes a temporary file, and then moves it to path. So a crash leaves no
-// incomplete file, and two processes that start together read the same key.
+// createIdentityFile writes a new key to a temporary file, and moves that to path unless path
+// exists. So a crash leaves no incomplete file, and two processes that start together read the same
+// key.
 func createIdentityFile(path string) error {
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {

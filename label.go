@@ -82,7 +82,8 @@ func RemoveLabelHeaderFromStream(conn net.Conn) (net.Conn, string, error) {
 	return &peekedConn{conn, r}, label, nil
 }
 
-// peekedConn is a connection from which r has read ahead.
+// peekedConn is a connection that reads through r, because r has already buffered some of its
+// bytes.
 type peekedConn struct {
 	net.Conn
 	r *bufio.Reader

@@ -33,12 +33,12 @@ import (
 type Memberlist struct {
 	layerHandle
 
-	config    *Config // the caller's, read at each use
+	config    *Config // the caller's Config, not a copy; read at each use
 	name      string  // Config.Name at Create
 	transport Transport
 	keySource *seal.Source // nil without Config.KeySource
 
-	// The parts, from the ground up. connect makes them.
+	// The components of the node, each after those that it depends on. connect creates them.
 	life     *life.Life
 	report   *report.Reporter
 	driver   *driver.Driver
@@ -53,19 +53,21 @@ type Memberlist struct {
 	channel  *channel.Slot
 
 	own          ownState
-	policyChange sync.Mutex // held by SetSealPolicy, which takes the driver's lock under it
+	policyChange sync.Mutex // serializes SetSealPolicy; taken before the driver's lock
 }
 
-// layerHandle lets layer.Of take a Memberlist. The alias keeps the embedded field private.
+// layerHandle gives packages such as serf and seeds access to the internals of a Memberlist,
+// through layer.Of. The alias keeps the name of the embedded field unexported.
 type layerHandle = layer.Handle
 
 func init() { meter.Of = func(m any) *meter.Meter { return m.(*Memberlist).report.Meter } }
 
-// ownState is what Leave, SetMeta, UpdateNode and Watch remember. The driver's lock guards it.
+// ownState is the state that Leave, SetMeta, UpdateNode and Watch keep between calls. The driver's
+// lock guards it.
 type ownState struct {
-	left        chan struct{} // not nil once Leave was called; closed when that call is over
-	meta        []byte        // of Config.Meta or SetMeta; nil if there is none
-	metaUpdates uint64        // how often UpdateNode has announced metadata
+	left        chan struct{} // not nil once Leave was called; closed when that call returns
+	meta        []byte        // from Config.Meta or SetMeta; nil if there is none
+	metaUpdates uint64        // how often SetMeta and UpdateNode have advertised metadata
 	watches     map[swim.Watch]*Watch
 }
 
@@ -81,22 +83,24 @@ type ownState struct {
 // suspects as alive.
 func (m *Memberlist) Members() []*Node { return asNodes(m.inbox.ReadMembers()) }
 
-// Member returns the entry of Members that has this name, and whether there is one. It copies no list and takes constant
-// time, except that the first call builds an index. Like Members, it waits for an event callback, but only for one about
-// this member. The node is shared and must not be modified.
+// Member returns the entry of Members that has this name, and whether there is one. It copies no
+// list and takes constant time, except that the first call builds an index. Like Members, it waits
+// for an event callback, but only for one about this member. The node is shared and must not be
+// modified.
 func (m *Memberlist) Member(name string) (node *Node, ok bool) {
 	node = (*Node)(m.inbox.ReadMember(name))
 	return node, node != nil
 }
 
-// NumMembers returns len(Members()), in constant time. It takes no lock unless an event callback runs.
+// NumMembers returns len(Members()), in constant time. It takes no lock unless an event callback
+// runs.
 func (m *Memberlist) NumMembers() int { return m.inbox.ReadNumMembers() }
 
-// LocalNode returns this node as others know it, never nil. If this node was refused as a
-// member (see Create), the result is built from the Config. After Leave its State is
-// StateLeft. The result is shared and must not be modified. It never changes, so call
-// LocalNode again to see changes. LocalNode takes constant time. Like Members, it waits for an event
-// callback, but only for one about this node.
+// LocalNode returns this node as others know it, never nil. If this node was refused as a member
+// (see Create), the result is built from the Config. After Leave its State is StateLeft. The result
+// is shared and must not be modified. It never changes, so call LocalNode again to see changes.
+// LocalNode takes constant time. Like Members, it waits for an event callback, but only for one
+// about this node.
 func (m *Memberlist) LocalNode() *Node {
 	if m.life == nil { // a zero Memberlist
 		return nil
@@ -104,8 +108,8 @@ func (m *Memberlist) LocalNode() *Node {
 	return (*Node)(m.inbox.ReadSelf())
 }
 
-// Format prints the name of this node for every formatting verb, because package fmt would print the
-// Config with its SecretKey for some of them.
+// Format prints the name of this node for every formatting verb, because package fmt would print
+// the Config with its SecretKey for some of them.
 func (m *Memberlist) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "memberlist %q", m.name) }
 
 // ProtocolVersion returns the present value of Config.ProtocolVersion.
@@ -123,10 +127,10 @@ func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }
 // on telling the cluster. Log the error and call Shutdown: at worst, the others report this node as
 // failed. Other errors are ErrNotMember and ErrShutdown.
 //
-// When Leave returns, NotifyLeave for this node has returned. [EventDelegate]
-// has the exceptions, for example when an event callback calls Leave. This node answers its
-// peers until Shutdown, but cannot become a member again: to return, call Shutdown and Create. A second call waits for the first
-// one, no longer than timeout, and returns nil.
+// When Leave returns, NotifyLeave for this node has returned. [EventDelegate] has the exceptions,
+// for example when an event callback calls Leave. This node answers its peers until Shutdown, but
+// cannot become a member again: to return, call Shutdown and Create. A second call waits for the
+// first one, no longer than timeout, and returns nil.
 func (m *Memberlist) Leave(timeout time.Duration) error {
 	ctx, cancel := timeoutContext(timeout)
 	defer cancel()
@@ -161,7 +165,7 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	}
 	if earlier != nil {
 		if within != 0 && m.inbox.CurrentCallback() == within {
-			return nil // the first call may be waiting for this very callback
+			return nil // do not wait: the first Leave may be waiting for the calling callback
 		}
 		select {
 		case <-earlier:
@@ -176,8 +180,8 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	m.inbox.AwaitEvents(ctx, within, inbox.CallbackTimeout)
 	_, err := m.driver.Await(ctx, ticket, done)
 	if !driver.Get(m.driver, (*core.Core).LeaveConfirmed) {
-		// Some members that were told directly have not answered, so gossip must spread the
-		// announcement. Wait until the transport has taken every copy.
+		// Some members that got the leave message directly have not acked it, so gossip must spread
+		// it. Wait until all queued packets have been handed to the transport.
 		m.sender.Flush(ctx)
 	}
 	if err == nil && ticket != 0 {
@@ -188,7 +192,9 @@ func (m *Memberlist) LeaveContext(ctx context.Context) error {
 	return waitError(err, errLeaveTimeout)
 }
 
-// awaitRemoval waits until each member has what it needs to remove this node from its list, or until ctx ends.
+// awaitRemoval waits until each member has asked this node to confirm its leave message, and so can
+// remove it. It gives up at the limit from Core.AwaitRemoval, or when ctx ends. It repeats the
+// leave message after half of that limit.
 func (m *Memberlist) awaitRemoval(ctx context.Context) {
 	var limit time.Duration
 	t, done := m.driver.Begin(func(s *core.Core, _ time.Time) (t swim.Ticket) {
@@ -204,7 +210,8 @@ func (m *Memberlist) awaitRemoval(ctx context.Context) {
 	m.driver.Await(ctx, t, done)
 }
 
-// linger gives the members time to act on an announcement that has been sent. It ends early with ctx or Shutdown.
+// linger sleeps for the given duration, so that the members can act on an update that this node has
+// sent. It returns early if ctx ends or Shutdown is called.
 func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.Duration) {
 	ctx, cancel := m.life.Bind(ctx)
 	defer cancel()
@@ -221,9 +228,10 @@ func (m *Memberlist) linger(ctx context.Context, duration func(*core.Core) time.
 // Close does not end a Read or Write. Shutdown waits about a second for such streams, or two with
 // Config.Wires. A Join or SendReliable that is stuck there returns only when the stream does.
 //
-// Call Leave first. After Shutdown alone, the others report this node as failed when the suspicion timeout
-// has passed, and a program that restarts within that time stays a member. A process that ends without Leave and without
-// Shutdown has crashed, and is usually reported at once: see Config.RestartTolerance.
+// Call Leave first. After Shutdown alone, the others report this node as failed when the suspicion
+// timeout has passed, and a program that restarts within that time stays a member. A process that
+// ends without Leave and without Shutdown has crashed, and is usually reported at once: see
+// Config.RestartTolerance.
 //
 // No callback starts after Shutdown has returned. Other methods that are waiting return
 // ErrShutdown, except a Leave, SetMeta or UpdateNode that has sent its message.
@@ -268,8 +276,9 @@ func (m *Memberlist) usableAsMember() error {
 	return nil
 }
 
-// waitError returns the error of a method whose wait ended with err: timeout, joined with
-// err if a cancelled ctx is the reason. Nil and ErrShutdown stay as they are.
+// waitError converts the error of a wait to the error that Leave or UpdateNode returns. An expired
+// deadline becomes timeout. Nil and ErrShutdown are unchanged. Any other error, such as that of a
+// cancelled context, is wrapped together with timeout.
 func waitError(err, timeout error) error {
 	switch {
 	case err == nil || err == ErrShutdown:

@@ -14,23 +14,25 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// SetMeta replaces the metadata of this node, which began as [ConfigAdditions.Meta], and advertises it. Others
-// find it in Node.Meta, and get a NotifyUpdate. Nil and empty mean none. SetMeta copies meta, and does not change the Config.
+// SetMeta replaces the metadata of this node, which began as [ConfigAdditions.Meta], and advertises
+// it. Others find it in Node.Meta, and get a NotifyUpdate. Nil and empty mean none. SetMeta copies
+// meta, and does not change the Config.
 //
-// It waits as [Memberlist.UpdateNodeContext] does, and has the same errors. After an error that matches ErrTimeout the metadata
-// has changed, and is still spreading. More than MetaMaxSize bytes are ErrMetaTooLarge.
-// SetMeta also fails if Delegate.NodeMeta returns any bytes, and on a node of package serf, whose metadata are its tags.
+// It waits as [Memberlist.UpdateNodeContext] does, and has the same errors. After an error that
+// matches ErrTimeout the metadata has changed, and is still spreading. More than MetaMaxSize bytes
+// are ErrMetaTooLarge. SetMeta also fails if Delegate.NodeMeta returns any bytes, and on a node of
+// package serf, whose metadata are its tags.
 func (m *Memberlist) SetMeta(ctx context.Context, meta []byte) error {
 	if len(meta) > MetaMaxSize {
 		return metaTooLarge(len(meta))
 	}
-	meta = append([]byte{}, meta...) // not nil
+	meta = append([]byte{}, meta...) // never nil, because update takes nil to mean UpdateNode
 	return m.update(ctx, meta)
 }
 
-// UpdateNode asks Delegate.NodeMeta for new metadata and advertises it; [Memberlist.SetMeta] needs no Delegate. It returns when
-// the update has been sent as often as Config.RetransmitMult demands and the members have
-// had time to pass it on, or at once if no other member lives.
+// UpdateNode asks Delegate.NodeMeta for new metadata and advertises it; [Memberlist.SetMeta] needs
+// no Delegate. It returns when the update has been sent as often as Config.RetransmitMult demands
+// and the members have had time to pass it on, or at once if no other member lives.
 //
 // It returns after timeout at the latest; zero or less means no limit. If the update has not been
 // sent often enough by then, the error matches ErrTimeout. The record of this node has changed in
@@ -47,7 +49,8 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 // matches the cause of ctx as well.
 func (m *Memberlist) UpdateNodeContext(ctx context.Context) error { return m.update(ctx, nil) }
 
-// update advertises the metadata of this node anew. newMeta is the argument of SetMeta, or nil for UpdateNode.
+// update advertises the metadata of this node again. newMeta is the argument of SetMeta, or nil for
+// UpdateNode.
 func (m *Memberlist) update(ctx context.Context, newMeta []byte) error {
 	within := m.inbox.CurrentCallback()
 	if err := m.usableAsMember(); err != nil {
@@ -72,7 +75,8 @@ func (m *Memberlist) update(ctx context.Context, newMeta []byte) error {
 		var current, hasLeft bool
 		began := time.Now()
 		t, done := m.driver.Begin(func(s *core.Core, now time.Time) swim.Ticket {
-			// If another call has announced metadata meanwhile, meta may be out of date.
+			// If a concurrent call has advertised metadata since own was read, meta may be out of
+			// date, and the loop starts again.
 			current = m.own.metaUpdates == own.metaUpdates
 			hasLeft = m.own.left != nil
 			if !current || hasLeft {
@@ -105,7 +109,8 @@ var (
 	errMetaAndTags = errors.New("memberlist: the metadata of a serf node are its tags, so use Tags and SetTags instead of Config.Meta and SetMeta")
 )
 
-// nodeMeta returns the metadata of this node. set is that of Config.Meta or SetMeta, or nil if the Delegate is to supply it.
+// nodeMeta returns the metadata that this node should advertise. set is the value from Config.Meta
+// or SetMeta. If set is nil, the Delegate supplies the metadata.
 func (p *program) nodeMeta(set []byte) ([]byte, error) {
 	d := p.config.Delegate
 	if _, hasTags := d.(layer.Tagged); hasTags && set != nil {

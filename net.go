@@ -33,7 +33,8 @@ func (m *Memberlist) SendBestEffort(to *Node, msg []byte) error {
 // SendToAddress is SendBestEffort to an address, which need not be a member's. Its Addr
 // is "host:port".
 func (m *Memberlist) SendToAddress(a Address, msg []byte) error {
-	return m.sender.SendUser(&swim.Endpoint{Host: a.Addr, Name: a.Name}, false, msg) // the transport reads the text
+	// Pass the address on as text, because only the transport knows how to parse it.
+	return m.sender.SendUser(&swim.Endpoint{Host: a.Addr, Name: a.Name}, false, msg)
 }
 
 // SendTo is SendToAddress without a name.
@@ -58,9 +59,9 @@ func (m *Memberlist) SendToUDP(to *Node, msg []byte) error { return m.SendBestEf
 // ([SealPolicy]) it also waits that long for a handshake with the receiver, whose Name must be
 // right or empty.
 //
-// The program may make the Node itself: only Name, Addr and Port are used. A message of
-// more than 20 MiB gives ErrMessageTooLarge, because no member would accept it. Other
-// errors: ErrNodeNameRequired, ErrShutdown, and those of the transport. With a key, hashicorp/memberlist
+// The program may make the Node itself: only Name, Addr and Port are used. A message of more than
+// 20 MiB gives ErrMessageTooLarge, because no member would accept it. Other errors:
+// ErrNodeNameRequired, ErrShutdown, and those of the transport. With a key, hashicorp/memberlist
 // and earlier releases count headers too, so stay 1 KiB below the limit for them.
 func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 	return m.SendReliableContext(context.Background(), to, msg)
@@ -80,10 +81,10 @@ func (m *Memberlist) SendReliableContext(ctx context.Context, to *Node, msg []by
 // Deprecated: use SendReliable.
 func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliable(to, msg) }
 
-// GossipSoon says that Delegate.GetBroadcasts has a new message. After a quiet time the message then
-// leaves within milliseconds, and not with the next GossipInterval. Frequent calls do not make
-// gossip more frequent on average. GossipSoon never waits. It also ends the grace period
-// after the first join: see [Delegate].
+// GossipSoon says that Delegate.GetBroadcasts has a new message. After a quiet time the message
+// then leaves within milliseconds, and not with the next GossipInterval. Frequent calls do not make
+// gossip more frequent on average. GossipSoon never waits. It also ends the grace period after the
+// first join: see [Delegate].
 func (m *Memberlist) GossipSoon() {
 	m.inbox.Startup.End()
 	backlog := (&program{config: m.config}).Backlog(nil)
@@ -95,8 +96,8 @@ func (m *Memberlist) GossipSoon() {
 
 var errNoNode = errors.New("memberlist: no node to send to")
 
-// Pings that the program asks for: Ping, and those of Between, PeerProbes and Readiness. They make no
-// member a suspect.
+// The rest of this file is for pings that the program requests with Ping, Between, PeerProbes or
+// Readiness. If such a ping fails, the member is not suspected.
 
 // Ping sends one ping to addr and returns the round trip time. Only a node of the given name
 // answers; with an empty name any node does. Without an answer, Ping returns a NoPingResponseError
@@ -138,7 +139,7 @@ func (m *Memberlist) PingContext(ctx context.Context, node string, addr net.Addr
 	return how.RTT, nil
 }
 
-// find returns a member to ping, which may be dead or have left.
+// find returns the member with this name, even if it is dead or has left.
 func (m *Memberlist) find(name string) (*swim.Node, error) {
 	if m.life.Closing() {
 		return nil, ErrShutdown

@@ -23,9 +23,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// packetQueue is how many received packets wait in PacketCh, so that the goroutines
-// need not switch for each packet. Further packets wait in the socket's receive buffer,
-// and the system drops packets for which that has no room.
+// packetQueue is the capacity of PacketCh. The buffer saves a goroutine switch for each packet.
+// Further packets wait in the socket's receive buffer, and the system drops them when that is full.
 const packetQueue = 64
 
 // NetTransportConfig says where a NetTransport listens.
@@ -58,18 +57,18 @@ type NetTransport struct {
 	meter   *meter.Meter
 	handler atomic.Pointer[func(*Packet)] // if set, gets packets instead of PacketCh
 	packets chan *Packet
-	streams chan net.Conn  // unbuffered, so that a stream that is not taken can be closed
+	streams chan net.Conn  // unbuffered, so that Shutdown leaves no open connection in it
 	sockets []sockets.Pair // one for each bind address, at least one
 
 	// Packets to IPv4 and to IPv6 addresses are sent from these sockets. One is nil if no
 	// bind address serves its family.
 	udp4, udp6   *sockets.UDP
-	addr4, addr6 netip.Addr // their bind addresses, from which streams come too
+	addr4, addr6 netip.Addr // their bind addresses; TCP dials use these as the source too
 
 	bindText string // the first of BindAddrs
 	bridge   sockets.Bridge
 
-	running context.Context // ends when Shutdown begins
+	running context.Context // cancelled when Shutdown begins
 	stop    context.CancelFunc
 
 	shutdown sync.Once
@@ -95,7 +94,7 @@ func NewNetTransport(config *NetTransportConfig) (*NetTransport, error) {
 	return t, nil
 }
 
-// newNetTransport is NewNetTransport with the log of a Memberlist.
+// newNetTransport is NewNetTransport with a given logger, so that Create can pass the node's own.
 func newNetTransport(config *NetTransportConfig, log *logs.Logger) (*NetTransport, error) {
 	addrs, err := parseBindAddrs(config.BindAddrs)
 	if err != nil {
@@ -134,9 +133,11 @@ func newNetTransport(config *NetTransportConfig, log *logs.Logger) (*NetTranspor
 	return t, nil
 }
 
-// parseBindAddrs returns the addresses in texts. A text that is not an IP address means all
-// interfaces, which leaves the port to no other address. Binding what a host name resolves to would
-// cut off nodes that v0.7.0 keeps reachable: many hosts resolve their own name to loopback.
+// parseBindAddrs parses the bind addresses. A text that is not an IP address means all interfaces.
+// It must then be the only entry, because no other address could bind the same port.
+//
+// A host name is not resolved, because many hosts resolve their own name to loopback. Binding that
+// would cut off nodes that are reachable with hashicorp/memberlist.
 func parseBindAddrs(texts []string) ([]netip.Addr, error) {
 	if len(texts) == 0 {
 		return nil, errors.New("at least one bind address is required")
@@ -203,15 +204,16 @@ func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, err
 		}
 		t.bridge.Chose(addr)
 		t.bridge.Warn(t.log)
-		// hashicorp/memberlist announces 16 bytes here, and members that know this node
-		// already compare its address byte by byte.
+		// Return the 16-byte form, as hashicorp/memberlist does here. Members that already know
+		// this node compare its address byte by byte.
 		ip16 := addr.As16()
 		return ip16[:], bound, nil
 	}
 	return t.sockets[0].TCP.Addr().(*net.TCPAddr).IP, bound, nil
 }
 
-// reportTo lets the metrics of t count for a node. A transport that embeds a NetTransport may have left it nil or zero.
+// reportTo makes t report its metrics to the node's sink too. t may be nil or zero if it is
+// embedded in a custom transport.
 func (t *NetTransport) reportTo(node *meter.Meter) {
 	if t != nil && t.meter != nil {
 		t.meter.BelongTo(node)
@@ -238,8 +240,9 @@ func (t *NetTransport) hostAddr() (netip.Addr, error) {
 	return addr, nil
 }
 
-// loopbackOr is for a host without an address to advertise. v0.7.0 fails there only for the text
-// "0.0.0.0". For other texts it advertises "::", which serves a cluster on one host.
+// loopbackOr handles a host that has no address to advertise. It returns err if the bind address is
+// exactly "0.0.0.0", and a loopback address otherwise. hashicorp/memberlist also fails only for
+// "0.0.0.0". Otherwise it advertises "::", which works for a cluster on one host.
 func (t *NetTransport) loopbackOr(err error) (netip.Addr, error) {
 	if t.bindText == defaultBindAddr {
 		return netip.Addr{}, fmt.Errorf("%w; %s", err, hostaddr.Advice("AdvertiseAddr (-advertise)"))
@@ -252,8 +255,8 @@ func (t *NetTransport) loopbackOr(err error) (netip.Addr, error) {
 	return addr, nil
 }
 
-// chooseAdvertised returns the address to advertise if s is bound to all interfaces:
-// FinalAdvertiseAddr describes the order.
+// chooseAdvertised returns the address to advertise if s is bound to all interfaces. It prefers
+// addresses in the order that the comment of FinalAdvertiseAddr lists.
 func chooseAdvertised(s sockets.Pair, private, public []netip.Addr) (netip.Addr, error) {
 	type choice struct {
 		addrs  []netip.Addr
@@ -266,8 +269,8 @@ func chooseAdvertised(s sockets.Pair, private, public []netip.Addr) (netip.Addr,
 	}
 	for _, c := range choices {
 		for _, addr := range c.addrs {
-			// private follows RFC 6890 and so includes addresses that other hosts cannot
-			// reach, such as link-local ones.
+			// Require a global unicast address. The list private follows RFC 6890, so it includes
+			// addresses that other hosts cannot reach, such as link-local ones.
 			if c.served && addr.Is4() == c.is4 && addr.IsGlobalUnicast() {
 				return addr, nil
 			}
@@ -281,17 +284,18 @@ var errNoPrivateIP = errors.New("no private IP address found, and explicit IP no
 // PacketCh returns the channel on which packets arrive. It is never closed.
 func (t *NetTransport) PacketCh() <-chan *Packet { return t.packets }
 
-// deliverTo lets the goroutines that read the sockets call handle for each packet,
-// instead of sending it to PacketCh. This saves a copy and a switch between goroutines.
-// handle must not keep the packet or anything that it points to. Only a Memberlist whose
-// transport is t itself may call deliverTo: a type that embeds a NetTransport may want to
-// see the packets.
+// deliverTo makes the socket readers call handle for each packet, instead of sending it to
+// PacketCh. This saves a copy and a goroutine switch. handle must not keep the packet or anything
+// that it points to.
+//
+// Call deliverTo only if t itself is the node's transport. It would bypass a custom transport that
+// embeds t and wants to see the packets.
 func (t *NetTransport) deliverTo(handle func(*Packet)) { t.handler.Store(&handle) }
 
 // StreamCh returns the channel on which streams arrive. It is never closed.
 func (t *NetTransport) StreamCh() <-chan net.Conn { return t.streams }
 
-// acceptLoop delivers the streams that others open.
+// acceptLoop accepts TCP connections and sends them to StreamCh, until Shutdown.
 func (t *NetTransport) acceptLoop(listener *net.TCPListener) {
 	var backoff wait.Backoff
 	for {
@@ -384,7 +388,7 @@ func (t *NetTransport) dialWith(dial func(context.Context, netip.Addr, string) (
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	bound := t.sockets[0].Addr // for a host name
+	bound := t.sockets[0].Addr // the source address if addr has a host name
 	if to, err := netip.ParseAddrPort(addr); err == nil {
 		bound = t.addr6
 		if to.Addr().Unmap().Is4() {
@@ -435,7 +439,7 @@ const (
 // receiveLoop delivers the packets that arrive at conn.
 func (t *NetTransport) receiveLoop(conn *sockets.UDP) {
 	buf := make([]byte, datagramMax)
-	var own udpPacket // used again for each packet, because the handler does not keep it
+	var own udpPacket // reused for each packet, because the handler does not keep it
 	var backoff wait.Backoff
 	for {
 		n, from, err := conn.ReadFromUDPAddrPort(buf)
@@ -444,8 +448,8 @@ func (t *NetTransport) receiveLoop(conn *sockets.UDP) {
 			if t.stopped() || errors.Is(err, net.ErrClosed) {
 				return
 			}
-			// The socket still works: some systems report here that a packet sent earlier
-			// could not be delivered.
+			// Keep reading, because the socket still works. Some systems use a read error to report
+			// that an earlier packet could not be delivered.
 			t.log.Write(logs.ReceiveFailed, err)
 			if !backoff.Wait(t.running) {
 				return
@@ -541,9 +545,11 @@ func (t *NetTransport) resolve(hostPort string) (netip.AddrPort, error) {
 	return netip.AddrPort{}, fmt.Errorf("failed to resolve %q: %w", host, errNoSocket)
 }
 
-// writeAddrPort sends b as one datagram, from a socket of the destination's family. It
-// does not keep b and does not allocate. Only a Memberlist whose transport is t itself
-// may call it: a type that embeds a NetTransport may want to see the packets.
+// writeAddrPort sends b as one datagram, from a socket of the destination's address family. It does
+// not keep b and does not allocate.
+//
+// A Memberlist may call it directly only if t itself is its transport. It would bypass a custom
+// transport that embeds t and wants to see the packets.
 func (t *NetTransport) writeAddrPort(b []byte, to netip.AddrPort) error {
 	conn := t.udp4
 	addr := to.Addr().Unmap()

@@ -14,8 +14,8 @@ import (
 type Probe struct {
 	At time.Time // when the probe ended, up to 0.1 s too early
 
-	// Node is the other member. The log has only a hash of its name. So Node is empty if this node has
-	// forgotten the member, or knows two with that hash.
+	// Node is the other member. The log has only a hash of its name. So Node is empty if this node
+	// has forgotten the member, or knows two with that hash.
 	Node string
 
 	Result ProbeResult
@@ -38,7 +38,8 @@ const (
 )
 
 // Probes returns this node's log of probes, the oldest first. With the cursor 0 it returns all of
-// Config.ProbeHistory. Pass next as the cursor of a later call to get only the newer probes. It never waits.
+// Config.ProbeHistory. Pass next as the cursor of a later call to get only the newer probes. It
+// never waits.
 //
 // When many pings arrive, the log keeps only some of them.
 func (m *Memberlist) Probes(cursor uint64) (log []Probe, next uint64) {

@@ -23,7 +23,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// Problem is something that an operator should repair. The manual explains each of the [problem codes].
+// Problem is something that an operator should repair. The manual explains each of the [problem
+// codes].
 //
 // [problem codes]: https://github.com/swimguard/memberlist/blob/main/docs/troubleshooting.md#problem-codes
 type Problem struct {
@@ -32,11 +33,13 @@ type Problem struct {
 	Remedy string `json:"remedy"` // what to do
 }
 
-// Problems returns what is wrong with the node, the most serious first, and each code once. A node is healthy if
-// the list is empty. The log, the status page and the metric memberlist.problem show the same list.
+// Problems returns what is wrong with the node, the most serious first, and each code once. A node
+// is healthy if the list is empty. The log, the status page and the metric memberlist.problem show
+// the same list.
 //
-// A condition that also occurs in normal restarts and rollouts is listed only when it has lasted for 40 s or more,
-// whereas the other fields of Status show it at once. A node that has left or was shut down has no problems.
+// A condition that also occurs in normal restarts and rollouts is listed only when it has lasted
+// for 40 s or more, whereas the other fields of Status show it at once. A node that has left or was
+// shut down has no problems.
 func (s Status) Problems() (all []Problem) {
 	for line := range strings.Lines(s.ProblemLines) {
 		code, text, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")
@@ -45,7 +48,7 @@ func (s Status) Problems() (all []Problem) {
 	return all
 }
 
-// diagnoser has the parts of a node that know of its problems.
+// diagnoser holds the components of a node that are consulted to find its problems.
 type diagnoser struct {
 	life     *life.Life
 	report   *report.Reporter
@@ -55,7 +58,8 @@ type diagnoser struct {
 	identity *identity.Identity // may be nil
 }
 
-// diagnosis reads them once, for the fields of Status and the signs of problems.
+// diagnosis is one run of a diagnoser. It collects fields of Status, and signs of problems. A sign
+// becomes a problem when it has lasted for its minimum duration.
 type diagnosis struct {
 	diagnoser
 	status Status
@@ -66,7 +70,8 @@ func (m *Memberlist) diagnoser() diagnoser {
 	return diagnoser{life: m.life, report: m.report, driver: m.driver, inbox: m.inbox, keys: m.keySource, identity: m.identity}
 }
 
-// run returns the problems, and the fields of Status that tell of them.
+// run diagnoses the node. It returns a Status in which only the fields about problems are set, and
+// the current problems.
 func (parts diagnoser) run() (Status, []problem.Sign) {
 	e := diagnosis{diagnoser: parts}
 	var c core.Condition
@@ -95,10 +100,11 @@ func (parts diagnoser) run() (Status, []problem.Sign) {
 	return e.status, problems
 }
 
-// publish brings the log and the metrics up to date.
+// publish diagnoses the node, and reports its problems in the log and the metrics.
 func (parts diagnoser) publish() {
 	status, problems := parts.run()
-	if status.Health > 0 && parts.life.Closing() { // the global sink outlives the node
+	// Reset the health score at Shutdown, because the global metrics sink outlives the node.
+	if status.Health > 0 && parts.life.Closing() {
 		parts.report.Meter.Report(meter.HealthScore, 0)
 	}
 	parts.report.Problems(problems)
@@ -106,6 +112,7 @@ func (parts diagnoser) publish() {
 
 func (e *diagnosis) add(k *problem.Kind, text string) { e.addAfter(0, k, text) }
 
+// addAfter adds a sign that becomes a problem only when it has lasted for minDuration.
 func (e *diagnosis) addAfter(minDuration time.Duration, k *problem.Kind, text string) {
 	e.signs = append(e.signs, problem.Sign{Kind: k, Text: text, Patience: minDuration})
 }
@@ -127,22 +134,23 @@ func (e *diagnosis) membership(c *core.Condition) {
 	}
 }
 
-// refusalWindow is shorter than problem.Restart, so that a single refused join is no problem.
+// refusalWindow is how long a refused join remains a sign of a problem. A sign must last for
+// problem.Restart, which is longer, so a single refusal raises no problem.
 const refusalWindow = 30 * time.Second
 
 // seedFacts is what a node knows of its seeds and its joins.
 type seedFacts struct {
-	absent       report.Absence // the seeds that are outside the cluster
-	hasList      bool           // the seeds say who should be a member now
+	absent       report.Absence // the seeds that are not members
+	hasList      bool           // the seed list is recent, so each seed should be a member
 	isNew        bool           // this node has never had another member
-	joinFailed   bool           // this node is alone, and has tried to join another node in vain
-	isRefused    bool           // a seed has lately accepted a connection, and the join has failed
-	missesOthers bool           // some node should be a member, and is not
+	joinFailed   bool           // this node is alone, and a join of another node has failed
+	isRefused    bool           // within refusalWindow, a join connected to a seed but failed
+	missesOthers bool           // some node that should be a member is missing
 }
 
-// seeds compares the cluster with the seeds, which say who should be in it now. A member that they do not name is
-// history. So are the addresses of a single Join once it has succeeded, because the next rollout replaces them,
-// unless all of them have fallen silent.
+// seeds looks for problems with joining, by checking which seeds are not members. A failed member
+// that is not a seed is ignored. The addresses of a one-time Join that has succeeded matter only if
+// all of them have stopped answering, because the next rollout replaces them.
 func (e *diagnosis) seeds(c *core.Condition) {
 	s := &e.status
 	s.NoSeed = c.NoSeed
@@ -156,14 +164,16 @@ func (e *diagnosis) seeds(c *core.Condition) {
 	switch {
 	case f.missesOthers:
 		e.missingMembers(c, f)
-	case s.Alone && f.isRefused: // a balancer that has also led to this node is not absent
+	// A load balancer can refuse joins without being listed as absent, if it has once routed a join
+	// back to this node.
+	case s.Alone && f.isRefused:
 		e.addAfter(problem.Restart, problem.JoinFailed, "a seed accepts connections, but joins through it keep failing")
 	case inClusterWithoutList && c.NoSeed && c.SeedsCutOff:
 		e.addAfter(problem.Restart, problem.NoSeed, noSeedText)
 	}
 }
 
-// readSeeds collects the facts. joinErr is the error of the last join.
+// readSeeds collects the seedFacts. joinErr is the error of the last join.
 func (e *diagnosis) readSeeds(c *core.Condition, joinErr error) (f seedFacts) {
 	for _, at := range c.OnOtherNetworks {
 		c.Listed[at] = !e.report.Seeds.Refuses(at)
@@ -181,7 +191,8 @@ func (e *diagnosis) readSeeds(c *core.Condition, joinErr error) (f seedFacts) {
 	return f
 }
 
-// missingMembers names the first cause that explains why nodes are missing from the cluster.
+// missingMembers adds a sign for the first cause that explains why nodes are missing from the
+// cluster.
 func (e *diagnosis) missingMembers(c *core.Condition, f seedFacts) {
 	s := &e.status
 	firstJoinFailed := f.isNew && s.JoinError != ""
@@ -189,7 +200,7 @@ func (e *diagnosis) missingMembers(c *core.Condition, f seedFacts) {
 	switch {
 	case s.Alone && c.HasLost && e.report.LastFailed.Load():
 		e.addAfter(problem.Restart, problem.Isolated, "all other members have failed, or are out of reach")
-	case f.hasList && mayBeRollout: // the seeds that are outside may be starting or ending
+	case f.hasList && mayBeRollout: // no problem: the absent seeds may be starting or stopping
 	case f.isNew && f.joinFailed:
 		e.add(problem.JoinFailed, s.JoinError)
 	case s.Alone && (f.hasList || firstJoinFailed):
@@ -201,9 +212,11 @@ func (e *diagnosis) missingMembers(c *core.Condition, f seedFacts) {
 	}
 }
 
-// network looks for faults of packets, and then of streams. It skips what another problem explains:
-// refused or unread packets, answers that go to the owner of the name, and a lack of sockets all
-// look like faults of the network. For refused see security.
+// network looks for faults of UDP, and then of TCP. It skips symptoms that another problem
+// explains. Refused or unread packets, acks that go to another node with the same name, and a lack
+// of sockets all look like network faults.
+//
+// refused has the members whose encryption version this node rejects.
 func (e *diagnosis) network(c *core.Condition, refused []string) {
 	missesPackets := len(refused) > 0 || e.status.Blocked != "" || c.NameOwner != nil
 	explained := e.status.Alone || missesPackets
@@ -217,16 +230,19 @@ func (e *diagnosis) network(c *core.Condition, refused []string) {
 	}
 }
 
-// unreachedProbes is for how many probe intervals no stream may arrive before a node that gets its
-// acks only over streams counts as unreachable.
+// A node that gets acks only over TCP is considered unreachable if no inbound TCP connection has
+// arrived for unreachedProbes probe intervals.
 const unreachedProbes = 12
 
-// packets names one cause, because each of them has the signs of those below it. It reports whether that cause
-// would explain faults of streams too.
+// packets looks for faults of UDP. It adds a sign only for the first case that matches, because
+// each cause also has the symptoms of the later cases. It reports whether the cause would explain
+// TCP faults too.
 func (e *diagnosis) packets(c *core.Condition) (explainsStreams bool) {
 	s := &e.status
 	unreached := !c.Isolated && c.OnlyStreams && !e.report.Connections.ReachedWithin(unreachedProbes*c.ProbeInterval)
-	s.Unreachable = unreached && e.report.RecentlySuspected() // readiness probes use this field, so it needs more evidence
+	// Readiness probes use Status.Unreachable, so it needs more evidence than the problem does:
+	// other members must also have suspected this node recently.
+	s.Unreachable = unreached && e.report.RecentlySuspected()
 	switch {
 	case c.Loss.Percent > 0:
 		e.add(problem.PacketLoss, "it "+Evidence{Kind: EvidenceLossy, From: human.Name(c.Loss.By), N: c.Loss.Percent}.String()+", so other members list it as failed")
@@ -239,7 +255,9 @@ func (e *diagnosis) packets(c *core.Condition) (explainsStreams bool) {
 		return true
 	case c.OnlyStreams:
 		e.addAfter(problem.Glitch, problem.UDPBlocked, "the members answer its pings over TCP, but few or none over UDP")
-	case c.Doubtful && s.Health > 0: // doubt outlasts its cause by up to a minute
+	// Require a health score above 0 too, because Doubtful stays set for up to a minute after its
+	// cause has gone.
+	case c.Doubtful && s.Health > 0:
 		e.add(problem.Degraded, doubtfulText)
 	case s.Health > 0:
 		e.addAfter(problem.Restart, problem.Degraded, "its health score stays above 0")
@@ -260,7 +278,8 @@ func (e *diagnosis) streams(c *core.Condition) {
 	}
 }
 
-// security takes the members whose version of the encryption this node refuses.
+// security looks for problems with keys and identities, and sets Status.SecurityWarning. refused
+// has the members whose encryption version this node rejects.
 func (e *diagnosis) security(refused []string) {
 	var warnings []string
 	warn := func(k *problem.Kind, text string) {
@@ -277,7 +296,9 @@ func (e *diagnosis) security(refused []string) {
 	}
 	if e.identity != nil {
 		if e.identity.Expired() {
-			warnings = append(warnings, "its certificate has expired") // problem.List has the date
+			// Add only a warning, and no sign: problem.List reports the expiry by itself, with the
+			// date.
+			warnings = append(warnings, "its certificate has expired")
 		}
 		name, ok := e.report.RefusedIdentity()
 		if ok && !slices.ContainsFunc(e.driver.Running(), func(n *swim.Node) bool { return n.Name == name }) {

@@ -21,13 +21,13 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// program makes the calls of the program's code for all parts. Its methods read the delegate
-// from the Config at each call, and call nothing once Shutdown has begun. The caller must
-// hold no lock except that of packet.Reader.
+// program is how the components of a node call the user's code: the delegates and the functions in
+// the Config. Its methods read the delegate from the Config at each call, and call nothing once
+// Shutdown has begun. The caller must hold no lock except that of packet.Reader.
 type program struct {
 	config  *Config
 	life    *life.Life
-	startup *inbox.Startup // only Broadcasts needs it
+	startup *inbox.Startup // used only by Broadcasts; may be nil otherwise
 }
 
 func (p *program) HasDelegate() bool { return p.config.Delegate != nil }
@@ -46,7 +46,8 @@ func (p *program) ToChannel() bool {
 	return ok
 }
 
-// Wants reports whether the delegate for this kind of notice is set.
+// Wants reports whether this kind of notice must be queued for a delegate. It is false if that
+// delegate is not set, and for a PingDelegate that Pong calls directly.
 func (p *program) Wants(kind swim.NoticeKind) bool {
 	switch kind {
 	case swim.NoticeJoin, swim.NoticeLeave, swim.NoticeUpdate:
@@ -61,7 +62,7 @@ func (p *program) Wants(kind swim.NoticeKind) bool {
 	}
 }
 
-// Notify tells the delegate that is configured now.
+// Notify calls the delegate method for n, on the delegate that the Config holds now.
 func (p *program) Notify(n swim.Notice) {
 	node := p.shown(n.Node)
 	p.life.Call(noticeMethods[n.Kind], node.Name, time.Now(), func() {
@@ -89,7 +90,7 @@ func (p *program) Notify(n swim.Notice) {
 	})
 }
 
-// shown returns a member as callbacks see it.
+// shown returns the Node that callbacks get for r. With HideSuspicions, a suspect appears as alive.
 func (p *program) shown(r *swim.Record) *Node {
 	if p.config.HideSuspicions {
 		return (*Node)(inbox.WithoutSuspicion(&r.Node))
@@ -97,7 +98,8 @@ func (p *program) shown(r *swim.Record) *Node {
 	return published(r)
 }
 
-// Pong tells a PingDelegate that needs no goroutine of its own.
+// Pong calls NotifyPingComplete directly, without the event queue, if the PingDelegate never blocks
+// (layer.Quick).
 func (p *program) Pong(n *swim.Notice) {
 	if d := p.config.Ping; d != nil && !p.Wants(n.Kind) {
 		d.NotifyPingComplete(p.shown(n.Node), n.RTT, n.Payload)
@@ -112,8 +114,8 @@ var noticeMethods = [...]string{
 	swim.NoticePong:     "NotifyPingComplete",
 }
 
-// AckPayload appends what the PingDelegate adds to an ack. It copies the bytes at
-// once, because the program may use their memory again.
+// AckPayload appends the PingDelegate's ack payload to dst. It copies the bytes at once, because
+// the program may reuse their memory.
 func (p *program) AckPayload(dst []byte) []byte {
 	d := p.config.Ping
 	if _, quick := d.(layer.Quick); quick {
@@ -124,7 +126,12 @@ func (p *program) AckPayload(dst []byte) []byte {
 	return dst
 }
 
-// Broadcasts and NotifyMsg run inside a life.Call of their caller, which times several calls as one.
+// Broadcasts returns user messages for a packet with room free bytes, and none during the startup
+// grace period. If forwardQueue is above 0 and the Delegate is a transmit.Flooder, they come from
+// its queue forwardQueue-1.
+//
+// Broadcasts and NotifyMsg do not use life.Call themselves: their caller wraps several calls in
+// one.
 func (p *program) Broadcasts(room int, forwardQueue uint8, seq uint32) [][]byte {
 	if p.startup.Running() {
 		return nil
@@ -144,7 +151,8 @@ func (p *program) NotifyMsg(msg []byte) {
 	}
 }
 
-// TakeMessage offers a user message to the Delegate, if that is a layer.PacketLayer.
+// TakeMessage offers a user message to a Delegate that handles messages while the packet is read
+// (layer.PacketLayer). held is how many callbacks the Delegate has queued for Release.
 func (p *program) TakeMessage(msg []byte) (held int, taken bool) {
 	if d, ok := p.config.Delegate.(layer.PacketLayer); ok {
 		calls, taken := d.TakeMessage(msg)
@@ -153,13 +161,15 @@ func (p *program) TakeMessage(msg []byte) (held int, taken bool) {
 	return 0, false
 }
 
-// Release runs inside a life.Call, like NotifyMsg.
+// Release lets a layer.PacketLayer run one of the callbacks that TakeMessage has queued. The caller
+// wraps it in life.Call.
 func (p *program) Release() (more bool) {
 	d, ok := p.config.Delegate.(layer.PacketLayer)
 	return ok && d.Release()
 }
 
-// EndSilence passes a gap between two packets on to a layer, unless the probes are too rare to fill it.
+// EndSilence tells a layer.SilenceListener that this node has received no packet for gap. Gaps of
+// up to three probe intervals are normal and are not reported, nor is any gap if probing is off.
 func (p *program) EndSilence(gap time.Duration) {
 	const silentProbes = 3
 	interval := p.config.ProbeInterval
@@ -168,7 +178,8 @@ func (p *program) EndSilence(gap time.Duration) {
 	}
 }
 
-// Backlog returns what waits in the Delegate, if that tells it.
+// Backlog returns how many broadcasts wait in the Delegate, or zero if the Delegate cannot report
+// that. It first passes the sequence numbers of acked pings to a Delegate with forwarding queues.
 func (p *program) Backlog(forwardAcks []uint32) (b transmit.Backlog) {
 	if d, ok := p.config.Delegate.(transmit.Flooder); ok && len(forwardAcks) > 0 {
 		d.ForwardAcks(forwardAcks)
@@ -212,8 +223,8 @@ func (p *program) MergeRemoteState(buf []byte, join bool) {
 	})
 }
 
-// NotifyMerge asks the MergeDelegate. The delegate may keep the nodes, so nodes must
-// return copies.
+// NotifyMerge asks the MergeDelegate whether to accept the members of a join. The function nodes
+// must return copies, because the delegate may keep them.
 func (p *program) NotifyMerge(nodes func() []*swim.Node) (err error) {
 	d := p.config.Merge
 	if d != nil && !p.life.Call("NotifyMerge", "", time.Now(), func() { err = d.NotifyMerge(asNodes(nodes())) }) {
@@ -267,7 +278,8 @@ func (p *program) AllowSource(addr net.Addr) error {
 	return conf.IPAllowed(ip)
 }
 
-// Admit returns an error unless Config.CIDRsAllowed and the AliveDelegate permit an alive record.
+// Admit returns an error, and the reason for metrics and logs, if Config.CIDRsAllowed or the
+// AliveDelegate refuses an alive message.
 func (p *program) Admit(a *wire.Alive) (reason.Reason, error) {
 	if a.Addr != nil {
 		if err := p.config.IPAllowed(net.IP(a.Addr)); err != nil {
@@ -292,7 +304,7 @@ func (p *program) Admit(a *wire.Alive) (reason.Reason, error) {
 //lint:ignore ST1005 the log line of v0.7.0 ends with these words
 var errNoVersions = errors.New("Vsn is not present")
 
-// noStreamPings asks Config.DisableTcpPingsForNode.
+// noStreamPings reports whether Config.DisableTcpPingsForNode forbids TCP pings to the member.
 func (p *program) noStreamPings(name string) (off bool) {
 	if disabled := p.config.DisableTcpPingsForNode; disabled != nil {
 		p.life.Call("DisableTcpPingsForNode", name, time.Now(), func() { off = disabled(name) })
@@ -327,7 +339,7 @@ func (p *program) SelectNodes(survey driver.Survey) (sel swim.Selection) {
 	return sel
 }
 
-// Zones asks Config.Zone about each node. It returns nil if Shutdown comes between.
+// Zones returns the result of Config.Zone for each node. It returns nil if Shutdown interrupts it.
 func (p *program) Zones(nodes []*swim.Node) (zones []string) {
 	if zoneOf := p.config.Zone; zoneOf != nil {
 		p.life.Query("Zone", len(nodes), time.Now(), func() {
@@ -344,7 +356,8 @@ func (p *program) Zones(nodes []*swim.Node) (zones []string) {
 	return zones
 }
 
-// consequence says why it matters that a method blocks, and what to do.
+// consequence returns the text for the log that explains what is held up while the named callback
+// blocks.
 func (p *program) consequence(method string) string {
 	switch method {
 	case "NotifyJoin", "NotifyLeave", "NotifyUpdate":

@@ -5,7 +5,7 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
-// protection returns Status.Protection.
+// protection returns the text of Status.Protection.
 func (c *Config) protection(mutualTLS bool) string {
 	return "encryption " + c.encryptionText(mutualTLS) + "; identities " + c.identityText()
 }
@@ -27,7 +27,7 @@ func (c *Config) encryptionText(mutualTLS bool) string {
 	return "on, without replay protection"
 }
 
-// identityText says what this node demands of the identities of others.
+// identityText describes which identities this node requires of other members.
 func (c *Config) identityText() string {
 	switch id := c.Identity; {
 	case id == nil:
@@ -40,8 +40,9 @@ func (c *Config) identityText() string {
 	return "required, with certificates"
 }
 
-// checkProtection raises a problem while a protection is configured without effect. It runs repeatedly, because a program
-// may add the first key or change the checks of a running node.
+// checkProtection raises a problem while encryption or identities are configured but do not protect
+// the node, and clears it otherwise. It runs periodically, because a program may add the first key
+// or change GossipVerifyIncoming and GossipVerifyOutgoing on a running node.
 func (c *Config) checkProtection(log *logs.Logger, mutualTLS bool) {
 	const source = "protection"
 	raise := func(text string) { log.Problems().Raise(source, problem.WeakProtection, text, 0) }

@@ -12,7 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// internal/swim/core/state.go and the files beside it decide which state a member is in.
+// This file has the public view of the members. Their state changes are decided in
+// internal/swim/core/state.go and the state_*.go files beside it.
 
 // Node describes a node as it was at one moment. A Node that the library has handed out
 // never changes: it may be kept, and read from any goroutine. Programs must not write to
@@ -81,14 +82,15 @@ func (a *Address) String() string {
 	return a.Addr
 }
 
-// published returns the part of a record that users see, without a copy. The conversion
-// stops compiling when the fields of the two types differ.
+// published returns the Node inside a record as the public type, without a copy. The conversion
+// stops compiling if the fields of Node and swim.Node ever differ.
 func published(r *swim.Record) *Node { return (*Node)(&r.Node) }
 
-// asNodes converts a list that the caller owns, without a copy: see published.
+// asNodes converts a slice that the caller owns to the public type, without a copy. That is safe
+// because Node and swim.Node have the same fields, which the conversion in published checks.
 func asNodes(nodes []*swim.Node) []*Node { return *(*[]*Node)(unsafe.Pointer(&nodes)) }
 
-// The build fails when a limit of the protocol differs from the exported one.
+// The build fails if one of these exported constants differs from its counterpart in package swim.
 var (
 	_ [0]struct{} = [MetaMaxSize - swim.MaxMeta]struct{}{}
 	_ [0]struct{} = [ProtocolVersionMin - swim.OldestProtocol]struct{}{}
@@ -96,28 +98,30 @@ var (
 	_ [0]struct{} = [StateLeft - swim.Left]struct{}{}
 )
 
-// RunningMembers returns the members that are alive or suspect for this node, in no order. Unlike Members, it includes
-// those that are hidden: by Config.FlapHold, by Config.ConfirmNewcomers, or because they lose most packets. Use Members
-// to assign work, and RunningMembers for what must reach every process, such as a key or a message.
+// RunningMembers returns the members that are alive or suspect for this node, in no order. Unlike
+// Members, it includes those that are hidden: by Config.FlapHold, by Config.ConfirmNewcomers, or
+// because they lose most packets. Use Members to assign work, and RunningMembers for what must
+// reach every process, such as a key or a message.
 //
-// RunningMembers never waits for the network or for callbacks, so it can be ahead of the events. It causes no event, and
-// shows suspects in spite of Config.HideSuspicions. The slice belongs to the caller, but the nodes must not be modified.
+// RunningMembers never waits for the network or for callbacks, so it can be ahead of the events. It
+// causes no event, and shows suspects in spite of Config.HideSuspicions. The slice belongs to the
+// caller, but the nodes must not be modified.
 //
-// A hidden member changes without an event. To notice that cheaply, call ViewHash first, and keep the list while the hash
-// stays the same. Only the State of its nodes can then be out of date.
+// A hidden member changes without an event. To notice that cheaply, call ViewHash first, and keep
+// the list while the hash stays the same. Only the State of its nodes can then be out of date.
 func (m *Memberlist) RunningMembers() []*Node { return asNodes(m.driver.Running()) }
 
-// ViewHash returns a hash of the members that are alive or suspect for this node. Nodes with the same hash
-// have the same members, with the same addresses, metadata and incarnations. So a cluster in which all
-// nodes report one hash agrees on its members. After a change the hashes differ until the update has reached every
-// member.
+// ViewHash returns a hash of the members that are alive or suspect for this node. Nodes with the
+// same hash have the same members, with the same addresses, metadata and incarnations. So a cluster
+// in which all nodes report one hash agrees on its members. After a change the hashes differ until
+// the update has reached every member.
 //
-// The hash also covers protocol versions. It does not cover suspicions, keys or the user state. It can differ from
-// what Members shows: it is ahead while events wait, and it includes members that Config.FlapHold or
-// Config.ConfirmNewcomers hides, or that lose most packets.
+// The hash also covers protocol versions. It does not cover suspicions, keys or the user state. It
+// can differ from what Members shows: it is ahead while events wait, and it includes members that
+// Config.FlapHold or Config.ConfirmNewcomers hides, or that lose most packets.
 //
-// The hash is the same on every platform. It is not cryptographic: a member can make two different views hash alike.
-// ViewHash never waits for the network or for callbacks.
+// The hash is the same on every platform. It is not cryptographic: a member can make two different
+// views hash alike. ViewHash never waits for the network or for callbacks.
 func (m *Memberlist) ViewHash() uint64 {
 	return driver.Get(m.driver, (*core.Core).ViewHash)
 }
@@ -160,8 +164,9 @@ func (m *Memberlist) Subscribe(ctx context.Context) (members []*Node, events ite
 	}
 }
 
-// FollowMembers yields the result of Members now, and again after each change. Unlike the events of Subscribe, that
-// includes a member that becomes suspect, and one that refutes, also with Config.HideSuspicions:
+// FollowMembers yields the result of Members now, and again after each change. Unlike the events of
+// Subscribe, that includes a member that becomes suspect, and one that refutes, also with
+// Config.HideSuspicions:
 //
 //	for members, err := range list.FollowMembers(ctx) {
 //		if err != nil {
@@ -170,8 +175,9 @@ func (m *Memberlist) Subscribe(ctx context.Context) (members []*Node, events ite
 //		...
 //	}
 //
-// A slow loop gets the newest list, so it never falls behind, and may skip a state. Two successive lists may be equal.
-// The last iteration yields an error: the cause of ctx, or ErrShutdown. An event callback must not wait for the loop.
+// A slow loop gets the newest list, so it never falls behind, and may skip a state. Two successive
+// lists may be equal. The last iteration yields an error: the cause of ctx, or ErrShutdown. An
+// event callback must not wait for the loop.
 func (m *Memberlist) FollowMembers(ctx context.Context) iter.Seq2[[]*Node, error] {
 	return func(yield func([]*Node, error) bool) {
 		if err := m.inbox.Follow(ctx, func(nodes []*swim.Node) bool { return yield(asNodes(nodes), nil) }); err != nil {

@@ -10,8 +10,13 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// How long a suspicion lasts is in internal/swim/core/suspicion.go. This file explains to the
-// user why a member is suspect or dead.
+// This file only explains to the user why a member is suspect or dead. The logic is in:
+//
+//	internal/swim/core/state_suspect.go  how a suspicion begins and is confirmed
+//	internal/swim/core/suspicion.go      how long it lasts
+//	internal/swim/core/final_probe.go    the last ping before a suspect is declared dead
+//	internal/swim/core/state_dead.go     how a member is declared dead
+//	internal/swim/health/isolation.go    why a node that receives nothing suspects nobody at first
 
 // Explanation tells why this node believes a member to be in its present state.
 type Explanation struct {
@@ -27,9 +32,9 @@ type Explanation struct {
 	// halves every five minutes. Above 2.2 the next return of the member is held back.
 	// In NotifyVerdict it is always zero.
 	Penalty float64
-	// Evidence is what this node learned while the member was slow to answer or suspect: the last 32 pieces,
-	// oldest first. It is empty for a member that was never late or suspect. This node keeps
-	// evidence about 4096 members at most, and forgets the oldest.
+	// Evidence is what this node learned while the member was slow to answer or suspect: the last
+	// 32 pieces, oldest first. It is empty for a member that was never late or suspect. This node
+	// keeps evidence about 4096 members at most, and forgets the oldest.
 	Evidence []Evidence
 	// LossPercent is zero unless the member is missing from Members because it loses most of
 	// its packets: see Config.KeepLossyMembers. Then it is the share of pings without an ack, as
@@ -55,10 +60,12 @@ func (e Explanation) String() string {
 	return b.String()
 }
 
-// Cause returns the piece of evidence that decided the member's last failure, as a sentence. It is empty if the
-// member has not failed, or has left since.
+// Cause returns the piece of evidence that decided the member's last failure, as a sentence. It is
+// empty if the member has not failed, or has left since.
 func (e Explanation) Cause() string {
-	if e.LossPercent > 0 { // the suspicions of such a member soon displace that piece
+	// Do not search the evidence for the loss report: a lossy member is suspected so often that
+	// newer evidence soon pushes the report out.
+	if e.LossPercent > 0 {
 		return Evidence{Kind: EvidenceLossy, From: e.LossMeasuredBy, N: e.LossPercent}.String()
 	}
 	for _, found := range slices.Backward(e.Evidence) {
@@ -135,7 +142,7 @@ func (m *Memberlist) Explain(name string) (why Explanation, ok bool) {
 	return explained(&found), ok
 }
 
-// explained converts an explanation of the protocol for users.
+// explained converts the protocol's Explanation to the public type.
 func explained(why *swim.Explanation) Explanation {
 	e := Explanation{
 		Node: why.Node, State: why.State, Since: why.Since, RTT: why.RTT, HeldUntil: why.HeldUntil, Penalty: why.Penalty,

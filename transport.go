@@ -32,50 +32,49 @@ type Packet struct {
 	Timestamp time.Time
 }
 
-// Transport carries packets and streams between members. Packets may be lost,
-// duplicated and reordered, but must arrive whole; streams are reliable, like
-// TCP. Set Config.Transport to replace the NetTransport that Create otherwise
-// makes. Any other type, even one that wraps a NetTransport, has no fast crash detection by default,
-// so a killed process is noticed only after seconds. The comment of Config.Wires says when to turn it
-// on.
+// Transport carries packets and streams between members. Packets may be lost, duplicated and
+// reordered, but must arrive whole; streams are reliable, like TCP. Set Config.Transport to replace
+// the NetTransport that Create otherwise makes. Any other type, even one that wraps a NetTransport,
+// has no fast crash detection by default, so a killed process is noticed only after seconds. The
+// comment of Config.Wires says when to turn it on.
 //
 // Members advertise an IP address and a port, and the library passes them as "host:port". A
-// transport with other addresses, such as paths of Unix sockets, makes up an IP address and
-// a port for each node, and translates in both directions, also in Packet.From.
+// transport with other addresses, such as paths of Unix sockets, makes up an IP address and a port
+// for each node, and translates in both directions, also in Packet.From.
 //
 // What an implementation may rely on:
 //
 //   - FinalAdvertiseAddr is called before anything is sent, and only by Create.
-//   - A buffer passed to WriteTo or WriteToAddress belongs to the transport. It may be
-//     kept, modified and sent later.
-//   - A packet is at most Config.UDPBufferSize bytes long, unless the program
-//     itself sends a longer message.
-//   - The library reads both channels until Shutdown returns. While Shutdown runs, it
-//     drops the packets and closes the streams. It reads one item at a time, or several
-//     packets if these wait in the buffer of the channel.
-//   - Of a stream, the library only uses SetDeadline, Read, Write, Close and RemoteAddr,
-//     CloseWrite if the stream has it, and LocalAddr with Config.Wires.
+//   - A buffer passed to WriteTo or WriteToAddress belongs to the transport. It may be kept,
+//     modified and sent later.
+//   - A packet is at most Config.UDPBufferSize bytes long, unless the program itself sends a longer
+//     message.
+//   - The library reads both channels until Shutdown returns. While Shutdown runs, it drops the
+//     packets and closes the streams. It reads one item at a time, or several packets if these wait
+//     in the buffer of the channel.
+//   - Of a stream, the library only uses SetDeadline, Read, Write, Close and RemoteAddr, CloseWrite
+//     if the stream has it, and LocalAddr with Config.Wires.
 //   - The library calls Close once for each stream. It may do so from another goroutine while a
 //     Read or Write is in progress.
-//   - The deadlines of an exchange allow Config.TCPTimeout for each direction.
-//     A stream for crash detection (Config.Wires) stays open, without a deadline.
+//   - The deadlines of an exchange allow Config.TCPTimeout for each direction. A stream for crash
+//     detection (Config.Wires) stays open, without a deadline.
 //   - Shutdown is called once by the library.
 //
 // What is expected of it:
 //
 //   - All methods may be called at any time from many goroutines at once.
-//   - Writing may block, for example to set up a connection: no destination waits for
-//     another, and pings and acks do not wait for gossip. But it should take less than half of
-//     Config.ProbeTimeout, because a late ack makes others suspect this node. Drop a packet
-//     that cannot leave by then, and return an error. A write that waits for one destination
-//     must not hold up writes to others, for example by a shared lock or socket buffer.
-//   - If a ping cannot be written, this node does not wait for the ack, but asks other
-//     members at once to ping the recipient. Return nil if the packet has left this host
-//     and is only likely to be lost.
-//   - PacketCh and StreamCh return the same channels every time. Both may be nil
-//     or closed; then nothing more arrives.
-//   - When Shutdown has returned, nothing is sent or received, and the address is
-//     free to be used again.
+//   - Writing may block, for example to set up a connection: no destination waits for another, and
+//     pings and acks do not wait for gossip. But it should take less than half of
+//     Config.ProbeTimeout, because a late ack makes others suspect this node. Drop a packet that
+//     cannot leave by then, and return an error. A write that waits for one destination must not
+//     hold up writes to others, for example by a shared lock or socket buffer.
+//   - If a ping cannot be written, this node does not wait for the ack, but asks other members at
+//     once to ping the recipient. Return nil if the packet has left this host and is only likely to
+//     be lost.
+//   - PacketCh and StreamCh return the same channels every time. Both may be nil or closed; then
+//     nothing more arrives.
+//   - When Shutdown has returned, nothing is sent or received, and the address is free to be used
+//     again.
 //   - A stream delivers its bytes in order. The label and one message may take several calls of
 //     Write. A Write may wait until the other end reads.
 //   - A deadline or Close ends a Read or Write that waits. After Close, the other end reads what
@@ -93,9 +92,8 @@ type Packet struct {
 //     then exchange whole member lists instead of the differences. Config.Wires and a [SealPolicy]
 //     other than SealCompatible need streams that last longer.
 //
-// A transport that implements NodeAwareTransport also receives node names. The library
-// adds and removes the header with Config.Label, so a transport carries it like any other
-// bytes.
+// A transport that implements NodeAwareTransport also receives node names. The library adds and
+// removes the header with Config.Label, so a transport carries it like any other bytes.
 type Transport interface {
 	// FinalAdvertiseAddr returns the address and port to advertise to the
 	// cluster, given Config.AdvertiseAddr, which may be empty, and
@@ -111,7 +109,8 @@ type Transport interface {
 
 	// DialTimeout opens a stream to addr and gives up after timeout. If no connection was opened,
 	// the error should wrap a *net.OpError with the Op "dial", as those of package net do. Package
-	// seeds may take another error for a failed handshake with a running node, and wait for that node.
+	// seeds may take another error for a failed handshake with a running node, and wait for that
+	// node.
 	DialTimeout(addr string, timeout time.Duration) (net.Conn, error)
 
 	// StreamCh returns the channel on which streams that others opened are delivered.
@@ -185,7 +184,7 @@ func LogConn(conn net.Conn) string {
 	return LogAddress(conn.RemoteAddr())
 }
 
-// packetTransport returns t as package packet needs it.
+// packetTransport adapts t to the form that package packet uses to send packets.
 func packetTransport(t Transport) packet.Transport {
 	switch t := t.(type) {
 	case *NetTransport:
@@ -208,7 +207,7 @@ func packetTransport(t Transport) packet.Transport {
 	}}
 }
 
-// streamTransport returns t as package stream needs it.
+// streamTransport adapts t to the form that package stream uses to dial connections.
 func streamTransport(t Transport) stream.Transport {
 	own, _ := t.(*NetTransport)
 	aware, _ := t.(NodeAwareTransport)

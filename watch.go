@@ -37,17 +37,17 @@ type WatchConfig struct {
 	// 1,000 pings a second.
 	Interval time.Duration
 
-	// Timeout is the silence after which the member is down, at least 10 ms. It is raised to
-	// 3 intervals. Zero means 10 × Interval + Pause, where an unset Pause adds nothing. A negative value leaves
-	// the decision to Phi.
+	// Timeout is the silence after which the member is down, at least 10 ms. It is raised to 3
+	// intervals. Zero means 10 × Interval + Pause, where an unset Pause adds nothing. A negative
+	// value leaves the decision to Phi.
 	Timeout time.Duration
 
 	// Phi is the level of [Watch.Phi] at which the member is down, from 1 to 300. Zero means
 	// off. The usual 8 takes 5.4 intervals on a steady network, and longer on a lossy one.
 	Phi float64
 
-	// Pause is added to the mean time between answers when Phi is computed, to tolerate short pauses of the member. Zero
-	// means 3 intervals.
+	// Pause is added to the mean time between answers when Phi is computed, to tolerate short
+	// pauses of the member. Zero means 3 intervals.
 	Pause time.Duration
 
 	// Notify, if not nil, is told of the changes one at a time: down, up, down and so on. It
@@ -66,7 +66,7 @@ func (c *WatchConfig) check() error {
 		return fmt.Errorf("%w: Pause %v is not between 0 and 1h", ErrWatchConfig, c.Pause)
 	case c.Pause > 0 && c.Pause < shortestTime:
 		return fmt.Errorf("%w: Pause %v is too short; is the unit missing, such as time.Second?", ErrWatchConfig, c.Pause)
-	case c.Phi != 0 && !(c.Phi >= 1 && c.Phi <= swim.MaxPhi): // also NaN
+	case c.Phi != 0 && !(c.Phi >= 1 && c.Phi <= swim.MaxPhi): // the negated form also rejects NaN
 		return fmt.Errorf("%w: Phi %v is not between 1 and 300", ErrWatchConfig, c.Phi)
 	case c.Phi == 0 && c.Timeout < 0:
 		return fmt.Errorf("%w: Timeout and Phi are both off", ErrWatchConfig)
@@ -127,7 +127,8 @@ func (m *Memberlist) Watch(name string, c WatchConfig) (*Watch, error) {
 	return w, nil
 }
 
-// Watches returns the watches that have not been stopped, sorted by the names of their members. It never waits.
+// Watches returns the watches that have not been stopped, sorted by the names of their members. It
+// never waits.
 func (m *Memberlist) Watches() []*Watch {
 	if m.life == nil { // a zero Memberlist
 		return nil
@@ -180,7 +181,8 @@ func (w *Watch) RTT() (p50, p99 time.Duration) {
 // more than once.
 func (w *Watch) Stop() {
 	w.cancel()
-	// No step, because Unwatch has no effects and an early timer is harmless.
+	// Use Read instead of Step, because Unwatch has no effects to carry out. It is harmless if the
+	// timer still fires for the removed watch.
 	w.m.driver.Read(func(s *core.Core) {
 		if w.m.own.watches[w.core] != nil {
 			w.queue.Close()
