@@ -9,30 +9,33 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Condition is what the protocol contributes to the status of its node.
+// Condition is the protocol's part of the status that a node shows to users.
 type Condition struct {
 	Refused, Leaving bool
 	NameOwner        *swim.Node
 
 	ProbeInterval      time.Duration
 	Isolated, Doubtful bool
-	OnlyStreams        bool            // most probes are answered only over a stream
-	Unlisted           bool            // several members in a row have answered that they do not list this node
-	Loss               wire.LossReport // about this node, or zero
+	OnlyStreams        bool // most probes are answered only over TCP
+	// Unlisted is set if several members in a row have answered that they do not list this node.
+	Unlisted bool
+	Loss     wire.LossReport // this node's measured packet loss, or zero
 
-	Listed   map[netip.AddrPort]bool // the program's list of seeds, and whether no member is missing at each
+	// Listed says for each address in the program's list of seeds whether a member is reached
+	// there.
+	Listed   map[netip.AddrPort]bool
 	NoSeed   bool
-	OnlySeed bool // see IsOnlySeed
-	HasLost  bool // this node is alone, and searches for a failed member
+	OnlySeed bool // this node is alone, and is its own only seed
+	HasLost  bool // this node is alone and tries to reconnect to a failed member
 
-	SeedsCutOff     bool             // see heal.Search.SeedsCutOff
-	OnOtherNetworks []netip.AddrPort // see heal.Search.OnOtherNetworks
+	SeedsCutOff     bool             // the seeds seem to be on the other side of a partition
+	OnOtherNetworks []netip.AddrPort // seeds in an address family or scope that no member uses
 
 	Witnessing swim.Witnessing
 	Zoning     swim.Zoning
 }
 
-// Condition changes nothing.
+// Condition returns the current status of the protocol, without changing any state.
 func (c *Core) Condition(now time.Time) Condition {
 	return Condition{
 		Refused: c.self == nil, Leaving: c.leaving, NameOwner: c.NameOwner(), ProbeInterval: c.p.ProbeInterval,
@@ -43,11 +46,13 @@ func (c *Core) Condition(now time.Time) Condition {
 	}
 }
 
-// IsOnlySeed reports whether this node is alone, and each of its seeds stands for itself: a cluster of one.
+// IsOnlySeed reports whether this node is a cluster of one by design: it is alone, and all its seed
+// addresses lead to itself.
 func (c *Core) IsOnlySeed() bool { return c.Alone() && c.heal.OnlyOwnSeeds() }
 
-// recordOwnDeath keeps for Explain that a member has declared this node dead, once for each incarnation. This node may
-// have refuted already, if the suspicion waited in the same socket buffer.
+// recordOwnDeath remembers for Explain that a member has declared this node dead, once for each
+// incarnation. That includes incarnations already refuted: after a pause, this node may refute the
+// suspect message just before it reads the dead message.
 func (c *Core) recordOwnDeath(now time.Time, incarnation uint32, from string) {
 	known := func(e swim.Evidence) bool { return e.Kind == swim.EvidenceDeclared && uint32(e.N) == incarnation }
 	byAnotherMember := from != c.p.Name && len(from) <= swim.MaxNameLen
@@ -56,7 +61,8 @@ func (c *Core) recordOwnDeath(now time.Time, incarnation uint32, from string) {
 	}
 }
 
-// Reachable returns the member with that name if it should answer both packets and streams, or else nil.
+// Reachable returns the member with that name if it is expected to answer over both UDP and TCP.
+// Otherwise it returns nil.
 func (c *Core) Reachable(now time.Time, name string) *swim.Node {
 	if m := c.table.Named(name); m != nil && c.shouldAnswer(now, m) {
 		return &m.Record().Node
@@ -64,7 +70,8 @@ func (c *Core) Reachable(now time.Time, name string) *swim.Node {
 	return nil
 }
 
-// ReachableBesides returns up to n other such members, at random.
+// ReachableBesides returns up to n random members, except the named one, that are expected to
+// answer over both UDP and TCP.
 func (c *Core) ReachableBesides(now time.Time, name string, n int) (some []*swim.Node) {
 	for _, m := range c.choose(n, func(m *member) bool { return m.Name() != name && c.shouldAnswer(now, m) }) {
 		some = append(some, &m.Record().Node)

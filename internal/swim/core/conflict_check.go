@@ -8,18 +8,20 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// conflictCheck finds out whether another node has the name of this node. It begins when a member
-// list or an alive message shows that name at another address. That may be this node's own address
-// before a restart. So this node raises its incarnation, to make its own record the newer one, and
-// pings the other address. Only an ack proves that there are two nodes: it ends the check, and the
-// conflict is reported. An unanswered ping waits until a later claim replaces it.
+// conflictCheck finds out whether another node uses this node's name. It begins when a member list
+// or an alive message shows that name at another address.
+//
+// That may merely be this node's address from before a restart. So this node raises its incarnation
+// to override the entry, and pings the other address. Only an ack proves that there are two nodes:
+// it ends the check, and the conflict is reported. An unanswered ping stays pending until another
+// such message replaces it.
 type conflictCheck struct {
 	acksOnly
-	node     *swim.Node // what it says about itself; nil if there was no claim
-	seq      uint32     // of the last ping to it
-	pinged   time.Time  // when that was sent
+	node     *swim.Node // the other node, from its alive message; nil if none has come
+	seq      uint32     // number of the last ping to the other node
+	pinged   time.Time  // when that ping was sent
 	answered bool
-	listed   bool // the members list it under the name, and not this node, as far as this node knows
+	listed   bool // the cluster seems to list the other node under the name
 
 	listedSelf time.Time // when a member last pinged this node
 }
@@ -31,7 +33,7 @@ func (r *conflictCheck) handleClaim(c *Core, now time.Time, a *wire.Alive, port 
 		c.announce(now)
 	}
 	if id := c.p.Identity; id.Require && id.Authority && c.credentialOf(a.Vsn).until == 0 {
-		return // no member would list that node
+		return // without a certificate, no member would list the other node
 	}
 	interval := c.p.ProbeTimeout
 	if r.answered {
@@ -48,14 +50,14 @@ func (r *conflictCheck) handleClaim(c *Core, now time.Time, a *wire.Alive, port 
 	r.node.SetVersions(a.Vsn)
 	r.seq = c.awaitAck(r)
 	r.pinged = now
-	// The ping has no source address, so the answer goes to where the ping comes from. It has a source
-	// name, because a node with RequireNodeNames cannot answer otherwise.
+	// The ping has no source address, so the ack goes back to the packet's source. It does have a
+	// source name, because a node with RequireNodeNames cannot answer otherwise.
 	ping := wire.Ping{SeqNo: r.seq, Node: wire.Bytes(c.p.Name), SourceNode: wire.Bytes(c.p.Name)}
 	c.fx.Send(swim.Endpoint{Addr: at, Name: c.p.Name}, ping.Append(c.fx.Buf))
 }
 
-// onAck handles the proof that another node has this node's name. Users are told
-// which of the two the members list.
+// onAck handles the ack that proves that another node has this node's name. It reports the conflict
+// to users, and says which of the two nodes the cluster lists.
 func (r *conflictCheck) onAck(c *Core, _ time.Time, in *swim.Message) {
 	c.awaited.forget(in.Ack.SeqNo, r)
 	r.answered = true
@@ -72,8 +74,8 @@ func (r *conflictCheck) onAck(c *Core, _ time.Time, in *swim.Message) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceNameTaken, Node: c.p.Name, From: other.Address()})
 }
 
-// NameOwner returns the node that the members list under the name of this node, or nil if
-// no other node has the name, as far as this node knows.
+// NameOwner returns the other node that the cluster lists under this node's name, or nil if none is
+// known.
 func (c *Core) NameOwner() *swim.Node {
 	if c.conflictCheck.answered && c.conflictCheck.listed {
 		return c.conflictCheck.node
@@ -81,13 +83,13 @@ func (c *Core) NameOwner() *swim.Node {
 	return nil
 }
 
-// ReadOwnName learns from a table that this node has asked for whether the members list
-// another node under this node's name. from is the address of the node that sent the table.
-// What the other node says about itself counts only if this node knows no other member.
+// ReadOwnName checks whether a requested member list shows another node under this node's name.
+// from is the list's sender. If that is the other node itself, the entry is trusted only if this
+// node knows no other member.
 //
-// A single table may be wrong: when a name returns to its former owner, members that have
-// joined meanwhile go on with the other node. So the table does not count while members
-// ping this node.
+// The list is ignored while members keep pinging this node, because one list may be wrong. For
+// example, when a name returns to its former owner, members that joined in the meantime still list
+// the other node.
 func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.NodeState) {
 	if c.self == nil || now.Sub(c.conflictCheck.listedSelf) < recentPingIntervals*c.p.ProbeInterval {
 		return
@@ -108,11 +110,12 @@ func (c *Core) ReadOwnName(now time.Time, from netip.AddrPort, table []wire.Node
 	}
 }
 
-// recentPingIntervals is for how many ProbeIntervals a ping shows that the members list this node.
-// In each interval about one member pings it.
+// For recentPingIntervals probe intervals after a member's ping, this node assumes that the cluster
+// lists it. A listed node is pinged about once per interval.
 const recentPingIntervals = 5
 
-// pingedByMember notes that a member has pinged this node, so that member lists it.
+// pingedByMember records a ping from a member, which shows that the cluster lists this node under
+// its name.
 func (c *Core) pingedByMember(now time.Time) {
 	c.conflictCheck.listedSelf, c.conflictCheck.listed = now, false
 }

@@ -1,33 +1,38 @@
-// Package core is the protocol of memberlist: SWIM and Lifeguard as one deterministic
-// state machine, without goroutines, locks, clocks or sockets. Package memberlist, which
-// has all of these, is called the shell here.
+// Package core is the protocol of memberlist: SWIM and Lifeguard as one deterministic state
+// machine, without goroutines, locks, clocks or sockets. Package memberlist, which has all of
+// these, is called the shell here. In names, a table is a member list and a stream is a TCP
+// connection. A member is gone if it is dead or has left. Its record is its name, address, versions
+// and metadata, as an alive message carries them.
 //
-// Files that begin with the same word belong together; read the one with the shortest name first. The protocol:
+// Files that begin with the same word belong together; read the one with the shortest name first.
+// These files implement the protocol of the papers:
 //
-//	core, member             the state of the protocol, and what it keeps of one member
-//	message, send            what comes in, and what goes out
-//	ping, dial               how acks and the ends of TCP connections reach their handlers
-//	state*, self, leave*     which state a member is in; this node; leave messages
-//	probe*, relay            the failure detector: probes, their targets, answers, indirect pings
-//	suspicion                how long a suspicion lasts
-//	gossip*, zones           which updates are queued, and which members get it
-//	pushpull*                the exchange of tables
+//	core, member             the state of the protocol, and the state of one member
+//	message, send            incoming and outgoing messages
+//	ping, dial               how acks and the results of TCP connections reach their handlers
+//	state*, self, leave*     the states of members; updates about this node; leave messages
+//	probe*, relay            the failure detector: probes, their targets, acks, indirect pings
+//	suspicion                the suspicion timeout, and what happens when it expires
+//	gossip*, zones           which updates are queued, and which members get them
+//	pushpull*                the exchange of member lists
 //
-// What this library adds to it, in any order:
+// These files are additions of this library, and can be read in any order:
 //
-//	wires                    idle TCP connections for crash detection
+//	health                   why an isolated or paused node does not blame other members
+//	wires                    idle TCP connections for fast crash detection
 //	name                     two addresses claim one name
-//	nonmember                updates from unknown hosts, and members that may be invented
+//	nonmember                updates from unknown hosts, and members that may be forged
 //	identity*, sealing       members with keys of their own; encryption version 2
 //	notice                   which members users see, and why a member is in its state
-//	health, heal, loss       the actions for the parts of these names
-//	inspect, check           what a core believes, and its invariants
+//	heal, loss               carrying out the decisions of the packages with these names
+//	stale                    keeping an outdated member list from spreading
+//	inspect, check           reading the state of a core, and checking its invariants
 //
-// Each kind of ping or dial is a type in a file of its name. It gets its events as an ackHandler, a
-// timerHandler or a dialHandler. The kinds besides probe and relay:
+// Each kind of ping or dial is a type in a file of the same name. It gets its events as an
+// ackHandler, a timerHandler or a dialHandler. The kinds besides probe and relay are:
 //
 //	final_probe              the last ping before a member is declared dead
-//	crash_check              pings to a member that may have crashed
+//	crash_check              pings that confirm a crash after an idle connection has closed
 //	death_check              pings to a suspect that is gone from another node's member list
 //	liveness_check           what those three have in common
 //	leave_check, own_leave   pings with the leave message of another member, and of this node
@@ -41,26 +46,27 @@
 //	suspect_sync             a push/pull with a suspect
 //	list_repair              an anti-entropy sync because member lists differ
 //
-// What only counts, schedules or remembers is a part: a package beside this one, which owns its fields. A part
-// reads the settings and the table, gets the time, and returns a decision. It sends nothing and sets no timer.
+// Logic that only counts, schedules or remembers is in the packages beside this one, which are
+// called parts. A part owns its fields, reads the settings and the member list, is given the time,
+// and returns a decision. It sends nothing and sets no timer.
 //
-//	table                    all members, by name, by rank and by zone
-//	gossip                   which updates wait, and when the next round is due
-//	reconcile                when tables are exchanged, and how two of them are compared
-//	admit                    how much a non-member may make this node believe and send
-//	health                   how far this node can trust what it observes
-//	heal                     which lost members and seeds are tried, and when
+//	table                    all members, by name, by rank (a hash of the name) and by zone
+//	gossip                   which updates are queued, and when the next round is due
+//	reconcile                when member lists are exchanged, and how two are compared
+//	admit                    how much a non-member may make this node accept and send
+//	health                   how far this node can trust its own observations
+//	heal                     when to reconnect to which failed members and seeds
 //	damping                  how long a member that keeps failing is hidden
 //	loss                     which members are hidden because they lose most packets
 //	watch                    whether a watched member is up
 //
 // [Core] has three kinds of methods:
 //
-//   - Inputs, such as Start, Handle, Expire, Merge and Leave, say what has happened, and
-//     most of them when. That time never decreases. Messages are borrowed: an input
-//     copies the bytes that it keeps.
-//   - Collect returns the [swim.Effects], which is everything that the inputs ask for, and says
-//     where to put the next ones.
+//   - Inputs, such as Start, Handle, Expire, Merge and Leave, report an event. Most take the
+//     current time, which must never decrease. Messages are borrowed: an input copies the bytes
+//     that it keeps.
+//   - Collect returns the [swim.Effects], which are all the actions that the inputs ask the shell
+//     to carry out, and sets the buffer for the next effects.
 //   - Queries, such as Self, Explain and NextDeadline, change nothing.
 package core
 
@@ -89,7 +95,8 @@ type Core struct {
 	p   swim.Params
 	rng *rand.Rand // makes all random choices
 
-	// The parts. They keep pointers to p and table, so a Core must not be copied.
+	// The state of the neighbouring packages. They keep pointers to p and table, so a Core must not
+	// be copied.
 	table      table.Table
 	gossip     gossip.Queue
 	pacer      gossip.Pacer
@@ -102,46 +109,46 @@ type Core struct {
 	heartbeats watch.Heartbeats[timerHandler]
 
 	// The other members.
-	explained         []*member    // those with evidence, in the order of their first piece
-	unverifiedDetails *table.Local // shared by the unheard members that have no other details
-	unverified        int          // members that have not answered anybody: see heard
+	explained         []*member    // members with evidence for Explain, oldest evidence first
+	unverifiedDetails *table.Local // shared by members that only have the unverified flag
+	unverified        int          // number of members whose address may be forged
 	verifiedCount     verifiedCount
-	unknown           swim.Record // the record of a newcomer until alive makes a real one
+	unknown           swim.Record // placeholder record while a new member is inserted
 	claims            claims
 	earlyLeaves       earlyLeaves
 	recordQueries     map[*member]*recordQuery
 
 	// This node.
-	self          *member       // nil if the shell refused this node as a member
+	self          *member       // nil if an AliveDelegate refused this node
 	conflictCheck conflictCheck // another node with the same name
 	incarnation   uint32
 	own           ownUpdates
 	leaving       bool
-	ownLeave      *ownLeave // nil until this node has told others that it leaves
+	ownLeave      *ownLeave // nil until this node has sent its leave message
 	signing       signing
 
 	// Probes and other pings.
-	roundsProbe  *probe          // the last one that a round has started, or nil; it may have ended
-	extraStarted int             // probes beyond the regular one in this interval
-	reminded     time.Time       // when this node last reminded a suspect
-	rtt          table.RoundTrip // of all members together
+	roundsProbe  *probe          // the latest regular probe, running or ended; or nil
+	extraStarted int             // unscheduled probes in this probe interval
+	reminded     time.Time       // when this node last repeated a suspicion to a suspect
+	rtt          table.RoundTrip // round-trip time across all members
 	awaited      awaited
 	pings        pings
 	log          probeLog
 
-	// Crashes.
+	// Fast crash detection.
 	wires       idleConns
 	crashChecks crashChecks
 
 	// The targets of gossip.
 	selection swim.Selection         // which members get gossip and push/pulls
-	busy      map[swim.Endpoint]bool // to which gossip is still under way: see SetBusy
+	busy      map[swim.Endpoint]bool // endpoints to which gossip is still being written
 
-	// Push/pull and other streams.
+	// Push/pulls and other TCP connections.
 	dials        dials
 	lastDial     swim.DialID
 	merge        merge
-	suspectPulls int // push/pulls with suspects in progress: see suspectSync
+	suspectPulls int // number of push/pulls with suspects in progress
 
 	timers deadline.Queue[timerHandler]
 	rounds [roundKinds]deadline.Item[timerHandler] // the timer of each round
@@ -150,8 +157,8 @@ type Core struct {
 	fx         *swim.Effects // where the inputs put their effects
 }
 
-// New returns a core that knows no member. rng makes all its random choices, the sequence
-// numbers of pings among them. So rng must be unpredictable from outside.
+// New returns a core that knows no member. rng makes all its random choices, including the sequence
+// numbers of pings, so it must be unpredictable from outside.
 func New(p swim.Params, rng *rand.Rand) *Core {
 	c := &Core{
 		p:       p,
@@ -187,17 +194,16 @@ func (c *Core) Configure(p swim.Params) {
 	}
 }
 
-// With Params.UserPings, the first probe comes in the first 1/firstProbeDivisor of the second
-// ProbeInterval.
+// With Params.UserPings, the first probe starts after one ProbeInterval plus a random delay of up
+// to 1/firstProbeDivisor of an interval.
 const firstProbeDivisor = 4
 
-// Start announces self, at its first incarnation, and begins to probe, to gossip and to
-// push/pull. Each of these begins at a random phase, because nodes that are started
-// together must not act together. If the shell refused this node as a member, self is
-// nil: the node then follows the cluster without being a member.
+// Start announces this node (self), and begins to probe, gossip and push/pull. Each activity begins
+// after a random delay, so that nodes started together do not act at the same moment. self is nil
+// if an AliveDelegate refused this node; it then follows the cluster without being a member.
 func (c *Core) Start(now time.Time, self *swim.Node) {
 	c.pacer.SetLast(now.Add(-swim.RandomUpTo(c.rng, c.p.GossipInterval)))
-	c.health.Answered(now) // silence counts from the start
+	c.health.Answered(now) // count time without acks from now
 	c.log.start(&c.p, now)
 	if self != nil {
 		c.incarnation = c.p.FirstIncarnation()
@@ -217,7 +223,8 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 	c.wakeForUser(now)
 	if c.p.ProbeInterval > 0 {
 		first := swim.RandomUpTo(c.rng, c.p.ProbeInterval)
-		if c.p.UserPings { // hashicorp/memberlist gives the program a whole interval to set that delegate up
+		// As in hashicorp/memberlist, the program has a whole interval to set up its PingDelegate.
+		if c.p.UserPings {
 			first = c.p.ProbeInterval + first/firstProbeDivisor
 		}
 		c.timers.Set(now, &c.rounds[roundProbe], now.Add(first))
@@ -227,8 +234,8 @@ func (c *Core) Start(now time.Time, self *swim.Node) {
 	}
 }
 
-// Expire runs every timer that is due. An early or repeated call is harmless. After a
-// late call the other members get the lost time back: see checkPause.
+// Expire runs every timer that is due. An early or repeated call is harmless. A very late call
+// shows that this process was paused, so the deadlines of probes and suspicions are extended first.
 func (c *Core) Expire(now time.Time) {
 	c.checkPause(now)
 	c.AnnounceFlag(now, swim.FlagSeal2, c.p.Seal2)
@@ -240,13 +247,13 @@ func (c *Core) Expire(now time.Time) {
 	c.wakeForUser(now)
 }
 
-// timerHandler is the Value of a timer.
+// timerHandler is what a timer calls when it is due. It is stored in the timer's Value.
 type timerHandler interface {
 	// onTimer runs when the timer is due. The timer is no longer scheduled, and may be set again.
 	onTimer(c *Core, now time.Time)
 }
 
-// round is a task that the core does again and again.
+// round identifies a recurring task of the core. Each has one timer in Core.rounds.
 type round uint8
 
 const (
@@ -291,12 +298,12 @@ func (r round) onTimer(c *Core, now time.Time) {
 // NextDeadline returns when Expire must be called next, or zero if no timer is set.
 func (c *Core) NextDeadline() time.Time { return c.timers.Next() }
 
-// Pending reports whether there are effects to take.
+// Pending reports whether Collect has anything to return, such as packets to send.
 func (c *Core) Pending() bool { return !c.fx.Empty() }
 
-// Collect makes the next inputs put their effects into fx, which must be empty, and returns
-// where they were put before. The shell calls it before and after each step, so that a quiet node
-// keeps no memory for effects.
+// Collect returns the actions that the core has asked for so far, such as packets to send. Further
+// ones go into fx, which must be empty. The caller swaps the buffer before and after each step, so
+// that an idle node holds none.
 func (c *Core) Collect(fx *swim.Effects) (before *swim.Effects) {
 	before, c.fx = c.fx, fx
 	return before
@@ -327,8 +334,8 @@ func (c *Core) adjustHealth(delta int) {
 
 func (c *Core) trace(e swim.TraceEvent) { c.fx.Trace = append(c.fx.Trace, e) }
 
-// notify tells users about a change of m, unless m is hidden. was is the record that the
-// change replaces, or nil if users do not see one.
+// notify reports a change of m to users, unless m is kept out of their member list (hidden). was is
+// m before the change, or nil if users did not see m.
 func (c *Core) notify(kind swim.NoticeKind, m *member, was *swim.Record) {
 	c.fx.Records = append(c.fx.Records, m.Record())
 	if !detailsOf(m).hidden {

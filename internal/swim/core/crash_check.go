@@ -9,73 +9,86 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A broken wire starts a crash check: this node checks the member again and again, with pauses that
-// double. If the member's port refuses a stream, or an ack timeout passes in silence, this node is
-// a witness. It accuses the member, and tells its own neighbours directly, because they had wires
-// to the member too. A witness that knows of a second one declares the member dead:
+// This file implements fast crash detection, which saves a crashed process from staying listed for
+// a whole suspicion timeout. A crash is confirmed in four steps:
 //
-//	wire breaks    6 ms                      100 ms                    2 s
-//	├── ping ──────┼── pings and streams ────┼── pings and streams ────┤
-//	               refused: witness          refused again: dead
-//	                                         silent since: dead at 200 ms
-//	                                         silent: witness           still silent: dead
+//   - An idle TCP connection to the member (wires.go) breaks, that is, it closes without a close
+//     notification. That alone proves nothing, so this node starts a crash check: it pings the
+//     member over UDP and TCP, at intervals that double.
+//   - If the member's port refuses a connection, or an ack timeout passes without an answer, this
+//     node becomes a witness. It gossips a suspect message with the witness flag. It also sends
+//     that message directly to its own neighbours, because some of them had idle connections to the
+//     member too.
+//   - The witness waits until it knows of a second witness (unless the cluster has only two
+//     members), and then gives the member a short time to refute.
+//   - If the port still refuses connections, or the member stays silent until the check ends, the
+//     witness declares the member dead.
 //
-// Refusals mean that the process has died. Silence means that its host or its container's network is going
-// down too, or that a proxy accepts its streams. A process that is frozen or cut off breaks no wire.
+// With the LAN defaults, the possible outcomes are:
 //
-// Only witnesses decide this early. The other members hear an ordinary accusation and an ordinary
-// verdict, and run their final probe. Any sign of life ends a crash check. An update of metadata is
-// no sign of life, because gossip may bring it after the crash: see brokenConnApplies.
+//	connection breaks  6 ms                      100 ms                    2 s
+//	├── UDP ping ──────┼── UDP and TCP pings ────┼── UDP and TCP pings ────┤
+//	                   refused: witness          refused again: dead
+//	                                             silent since: dead at 200 ms
+//	                                             silent: witness           still silent: dead
+//
+// A refusal means that the process has died while its host is up. Silence means that the host or
+// the container's network is going down too, or that a proxy accepts the connections. A frozen or
+// partitioned process breaks no connection, so only ordinary probes detect it.
+//
+// Only witnesses decide this early. The other members receive the suspect and dead messages, and
+// run their own final probe. An ack, a ping or a refutation from the member ends a crash check. A
+// metadata update does not clear the member, because gossip may deliver it after the crash.
 
 const (
-	// maxCrashChecks is how many crash checks a node has at the same time. A node that finds this
-	// many neighbours gone is probably cut off itself. When a fifth of 1,000 members crash, some
-	// survivor needs more than 8 crash checks once in 100 times.
+	// maxCrashChecks limits how many members are checked for a crash at once. A node that loses
+	// connections to this many is probably cut off itself. A limit of 8 would be too low: when a
+	// fifth of 1,000 members crash, some survivor needs more in 1 of 100 cases.
 	maxCrashChecks = 16
 
-	// Crash checks declare at most one in crashShare members dead within crashIntervals
-	// ProbeIntervals, or two members in a small cluster. If more fail together, a firewall may
-	// reject a whole zone. Then suspicions take their ordinary time.
+	// Many crashes at once may really be a firewall that rejects a whole zone. So the ordinary
+	// suspicion timeout applies while more than 1/crashShare of the members, and more than two, are
+	// failing. Failing means suspect, or crashed within crashIntervals probe intervals.
 	crashShare     = 4
 	crashIntervals = 10
 
-	// A crash check of a silent member lasts Params.CrashCheckTime, but at least crashCheckTimeouts
-	// ack timeouts.
+	// A member that may have crashed and stays silent is pinged for Params.CrashCheckTime, but for at
+	// least crashCheckTimeouts ack timeouts.
 	crashCheckTimeouts = 4
 
-	// After maxFalseAlarms within falseAlarmTime, something in the network closes streams. Then
-	// silence after a broken wire proves nothing, and only refusals count.
+	// A false alarm is an idle connection that breaks although its member still answers. After
+	// maxFalseAlarms within falseAlarmTime, this node assumes that the network closes connections.
+	// It then accepts only refused connections as proof of a crash, and not silence.
 	maxFalseAlarms = 3
 	falseAlarmTime = 10 * time.Minute
 )
 
-// crashCheck finds out whether a member has crashed. It begins when an idle TCP connection to the
-// member breaks without a close notification, or when another crash makes the member a neighbour.
-// It sends UDP and TCP pings with pauses that double, and a suspect message if the member refuses
-// the connection or stays silent. It ends when the member shows a sign of life, when the crash is
-// confirmed and the member is declared dead, when either node leaves, or when its time is up.
-// resumeCrashCheck can begin it again.
+// crashCheck pings one member to find out whether it has crashed. It begins when an idle TCP
+// connection to the member breaks. It also begins when the member replaces a crashed one as this
+// node's neighbour (a peer for such connections). It ends when the member shows a sign of life or
+// is declared dead, when either node leaves, or on a timeout.
 type crashCheck struct {
 	acksOnly
 	livenessCheck
-	incarnation uint32    // the member's when the crash check began; the accusation names it
-	broken      bool      // a wire to the member broke; false if testify started the crash check
-	resumed     bool      // resumeCrashCheck has started this crash check
-	paused      bool      // see restartCrashChecks
-	witness     bool      // this node has accused the member
-	refusals    int       // streams that were refused
+	incarnation uint32    // the member's incarnation when the check began
+	broken      bool      // an idle connection to the member broke, before or during this check
+	resumed     bool      // the check was started again for a newer incarnation
+	paused      bool      // this process was paused during the check
+	witness     bool      // this node has found the member unreachable and reported that
+	refusals    int       // number of TCP connections that the member's port refused
 	tried       time.Time // when the last ping was sent
 }
 
-// crashChecks holds the crash checks of a node, and what bounds them.
+// crashChecks holds the crash checks in progress, and the counters that limit them.
 type crashChecks struct {
 	active         []*crashCheck
-	falseAt        [maxFalseAlarms]time.Time // the last false alarms, the oldest first
+	falseAt        [maxFalseAlarms]time.Time // times of the last false alarms, oldest first
 	crashed        map[string]bool           // members that have crashed since crashesFrom
 	crashesFrom    time.Time
-	suspendedUntil time.Time // until then crash checks declare nobody dead
+	suspendedUntil time.Time // until then, the ordinary suspicion timeout applies
 
-	// The last accusation by a witness: see answerDeadRequest.
+	// The member in the last crash report received, and when that arrived. If the same packet has a
+	// ping, its sender is asking whether that member is dead.
 	askedAbout *member
 	askedAt    time.Time
 }
@@ -89,7 +102,8 @@ func (all *crashChecks) about(m *member) *crashCheck {
 	return nil
 }
 
-// startCrashCheck begins to check m, which is alive or suspect.
+// startCrashCheck begins to ping m, which is alive or suspect, to find out whether it has crashed.
+// broken says that an idle TCP connection to m has broken.
 func (c *Core) startCrashCheck(now time.Time, m *member, broken bool) {
 	if a := c.crashChecks.about(m); a != nil {
 		a.broken = a.broken || broken
@@ -107,10 +121,11 @@ func (c *Core) startCrashCheck(now time.Time, m *member, broken bool) {
 	a.schedule(c, now)
 }
 
-// brokenConnApplies reports whether a broken wire to m still counts when an update brings this
-// incarnation of m. The wire counts during the crash check and for CrashCheckTime after the verdict, if
-// metadata changes can explain the higher incarnation. An incarnation that is PreemptiveRefuteStep or more
-// ahead comes from a call-out or a new process, and shows that m lives.
+// brokenConnApplies reports whether a broken idle connection still suggests that m has crashed,
+// although an update brings a higher incarnation of m. A small increase may be a metadata change
+// from just before the crash. The answer is then true while m is being checked, and for CrashCheckTime
+// after m was declared dead. An increase of PreemptiveRefuteStep or more shows that m is alive: it
+// has refuted unasked, or restarted.
 func (c *Core) brokenConnApplies(now time.Time, m *member, incarnation uint32) bool {
 	if incarnation <= m.Incarnation() || incarnation-m.Incarnation() >= swim.PreemptiveRefuteStep {
 		return false
@@ -121,8 +136,8 @@ func (c *Core) brokenConnApplies(now time.Time, m *member, incarnation uint32) b
 	return detailsOf(m).connBroke && c.table.StateAge(now, m) < c.p.CrashCheckTime()
 }
 
-// resumeCrashCheck starts a crash check of the new incarnation of m. The evidence against the
-// old one does not count, because the update may come from a new process.
+// resumeCrashCheck checks m for a crash again after its incarnation has risen. Earlier refused
+// connections and crash reports are dropped, because m may have restarted.
 func (c *Core) resumeCrashCheck(now time.Time, m *member) {
 	if !c.mayAsk(now, m) {
 		return
@@ -133,17 +148,20 @@ func (c *Core) resumeCrashCheck(now time.Time, m *member) {
 	}
 }
 
-// expediteMetaChange lets a queued metadata change of m travel like the update about a crash, because a witness has accused an older
-// incarnation. Members that have the change ignore the accusation, so the witness needs the change quickly.
+// expediteMetaChange gossips a queued metadata change of m as urgently as a crash. It is called
+// when a member reports m's crash with an outdated incarnation. Nodes that have the change ignore
+// that report, so the reporter needs the new incarnation quickly.
 func (c *Core) expediteMetaChange(now time.Time, m *member) {
 	if m.Update != nil && m.Update.Value.Class == gossip.MetaChange {
 		c.pacer.Expedite(c.health.RecentRefutation(now))
-		// A push/pull may have raised m.incarnation without bringing the record.
+		// Keep the incarnation of the queued update. A push/pull may have raised m's incarnation
+		// without bringing the metadata that belongs to it.
 		c.queueUrgent(now, update{Kind: wire.TypeAlive, About: m, Incarnation: m.Update.Value.Incarnation}, 0)
 	}
 }
 
-// schedule sets the time of the next ping. One is sent when a verdict becomes possible.
+// schedule sets the timer for the next ping. The intervals double, up to two ack timeouts. The
+// timer also fires at each moment at which the member may be declared dead.
 func (a *crashCheck) schedule(c *Core, now time.Time) {
 	next := a.tried.Add(min(max(a.tried.Sub(a.began), a.earlyStream(c), time.Microsecond), 2*a.timeout))
 	due, _ := a.declareDue(&c.p)
@@ -155,12 +173,14 @@ func (a *crashCheck) schedule(c *Core, now time.Time) {
 	c.timers.Set(now, &a.timer, next)
 }
 
-// witnessesNeeded returns how many witnesses a verdict takes: two, or one in a cluster of two.
+// witnessesNeeded returns how many members must report a crash to confirm it: two, or one in a
+// cluster of two.
 func (c *Core) witnessesNeeded() int { return min(2, c.table.Live()-1) }
 
-// declareDue returns from when on the crash check may declare the member dead. ok is false while
-// witnesses are missing. The last of them must have been known for long enough that the member
-// can call out: see recordBrokenConn.
+// declareDue returns the earliest time at which the member may be declared dead. ok is false until
+// enough members, including this node, have reported the crash. The member then still gets
+// refuteTime. It also gets an ack timeout (or RestartTolerance, if longer) from the start of the
+// check.
 func (a *crashCheck) declareDue(p *swim.Params) (due time.Time, ok bool) {
 	sp := detailsOf(a.member).suspicion
 	if !a.witness || sp == nil || sp.witnessedAt.IsZero() {
@@ -171,11 +191,15 @@ func (a *crashCheck) declareDue(p *swim.Params) (due time.Time, ok bool) {
 	return swim.MaxTime(answerDue, refuteDue), true
 }
 
-// refuteTime returns how long the member has to call out once enough witnesses are known.
+// refuteTime returns how long the member has to refute once enough members have reported its crash.
 func (a *crashCheck) refuteTime() time.Duration { return a.timeout * 3 / 4 }
 
-// onTimer makes this node a witness or ends the crash check if the member has been silent for long
-// enough. While the crash check lasts, it pings the member again.
+// onTimer acts on the member's silence so far, and pings it again if the check goes on. After an
+// ack timeout, this node reports the crash. At the end of the check, it declares the member dead if
+// enough members agree.
+//
+// Silence alone proves nothing after a pause, while this node lacks CPU time, or after too many
+// false alarms. A node that receives nothing at all ends the check without a result.
 func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	silent := now.Sub(a.began)
 	silenceMisleads := a.paused || c.health.CPUStarved() || c.crashChecks.tooManyFalseAlarms(now)
@@ -186,11 +210,13 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 		}
 		return
 	}
-	// The ping at the time of the verdict has had its timeout, and no stream was refused since.
+	// A port that has refused once need not refuse again. Declare the member dead if the ping sent
+	// at declareDue has timed out too.
 	if due, _ := a.declareDue(&c.p); a.refusals > 0 && now.Sub(due) >= a.timeout && a.declareCrashed(c, now) {
 		return
 	}
-	grace := c.health.Grace(now.Sub(a.timer.At())) // if this process runs late, the ack is probably late too
+	// If this timer fired late, the ack will probably be read late too, so wait longer.
+	grace := c.health.Grace(now.Sub(a.timer.At()))
 	if silenceIsEvidence && silent >= a.timeout+grace {
 		a.becomeWitness(c, now)
 	}
@@ -200,8 +226,11 @@ func (a *crashCheck) onTimer(c *Core, now time.Time) {
 	a.schedule(c, now)
 }
 
-// becomeWitness makes this node a witness, unless it is one. The member's wires have gone with it. So this node also
-// checks its new neighbour, because all other neighbours of that member may have crashed together.
+// becomeWitness reports the member's crash: it gossips a suspect message, and sends it directly to
+// this node's neighbours (its peers for idle TCP connections). Only the first call has an effect.
+//
+// It also checks the members that now become neighbours. They may have crashed together with all
+// their own neighbours, and then nobody has seen their connections break.
 func (a *crashCheck) becomeWitness(c *Core, now time.Time) {
 	if a.witness {
 		return
@@ -221,8 +250,8 @@ func (a *crashCheck) becomeWitness(c *Core, now time.Time) {
 	}
 }
 
-// survivingNeighbours returns the neighbours that this node would have without the members that its
-// crash checks have accused. near are its neighbours already; beyond would take the empty places.
+// survivingNeighbours returns this node's peers for idle TCP connections, leaving out the members
+// whose crash it has reported. near are such peers already, and beyond replace the crashed ones.
 func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 	for _, direction := range []int{following, preceding} {
 		found := 0
@@ -240,11 +269,11 @@ func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 			}
 		}
 	}
-	// In a small cluster the two directions meet.
+	// In a small cluster, both directions can lead to the same member.
 	return near, slices.DeleteFunc(beyond, func(m *member) bool { return slices.Contains(near, m) })
 }
 
-// addWitness records that an accuser of the suspect m is a witness.
+// addWitness records that the member named from has reported m's crash. m must be suspect.
 func (c *Core) addWitness(now time.Time, m *member, from string) {
 	sp := detailsOf(m).suspicion
 	if len(sp.witnesses) == 2*swim.MaxWires || slices.Contains(sp.witnesses, from) {
@@ -260,7 +289,8 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	if a != nil {
 		a.schedule(c, now)
 	}
-	// Without a broken wire of its own, this node may depend on another's verdict: see declareCrashed.
+	// A node that lost no connection to m usually waits for the dead message from one that did.
+	// Plan to request that message in case gossip does not bring it.
 	ownConnBroke := a != nil && a.broken
 	awaitsFinalProbe := sp.finalProbe == nil && sp.allowsFinalProbe(&c.p)
 	if !ownConnBroke && len(sp.witnesses) == 1 && awaitsFinalProbe {
@@ -269,13 +299,14 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 	}
 }
 
-// requestDeadMsg asks some members whether m is dead, because a witness has accused m and the
-// verdict is overdue. When many members crash together, gossip misses a node now and then. The
-// question is the witness's accusation with a ping behind it, and the ack brings the verdict.
-// A repair of the list would come too late for the 0.2 s of TestMissedVerdictIsAskedFor.
+// requestDeadMsg asks some members whether m is dead, because m's crash was reported and the dead
+// message is overdue. When many members crash together, gossip occasionally misses a node. The
+// request is the crash report followed by a ping, and the ack brings the dead message. A push/pull
+// would be too slow for the 0.2 s of TestMissedVerdictIsAskedFor.
 //
-// A process that runs late asks only when it is on time again. The verdict is probably just as late, and if all
-// members of a busy cluster asked about each crash, the questions would cost more than the gossip.
+// If this node's timers fire late, it postpones the request, because the dead message is probably
+// just as late. If all members of a busy cluster asked about each crash, the requests would cost
+// more than the gossip.
 func (c *Core) requestDeadMsg(now time.Time, m *member) {
 	sp := detailsOf(m).suspicion
 	if grace := c.health.Grace(now.Sub(sp.requestDeadAt)); grace > 0 {
@@ -289,10 +320,12 @@ func (c *Core) requestDeadMsg(now time.Time, m *member) {
 	}
 }
 
-// deadMsgRequests is how many members requestDeadMsg asks. One of them may have missed the verdict too.
+// deadMsgRequests is how many members requestDeadMsg asks. One is not enough, because it may have
+// missed the dead message too.
 const deadMsgRequests = 2
 
-// answerDeadRequest adds a verdict to an ack if the packet of the ping has asked for one.
+// answerDeadRequest answers a ping that asks whether a member is dead. If this node lists that
+// member as dead, it adds the dead message to the ack.
 func (c *Core) answerDeadRequest(now time.Time, to *member) {
 	m := c.crashChecks.askedAbout
 	c.crashChecks.askedAbout = nil
@@ -301,7 +334,9 @@ func (c *Core) answerDeadRequest(now time.Time, to *member) {
 	}
 }
 
-// declareCrashed declares the member dead if the crash check may, and reports whether it did.
+// declareCrashed declares the member dead if enough members have reported its crash, and returns
+// whether it did. It holds back while this node receives nothing, or while too many members seem to
+// crash at once.
 func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
 	if due, ok := a.declareDue(&c.p); !ok || now.Before(due) {
 		return false
@@ -310,15 +345,18 @@ func (a *crashCheck) declareCrashed(c *Core, now time.Time) bool {
 		return false
 	}
 	if !a.broken && c.hasAliveNeighbour(now, a.member) {
-		return false // only the neighbour can tell a crash from a pause or a close notification
+		// Leave the decision to a node that had an idle TCP connection to the member. Only such a
+		// node can tell a crash from a pause or a deliberate close.
+		return false
 	}
 	detailsOf(a.member).suspicion.refused = a.refusals > 0
 	c.declareDead(now, a.member, true)
 	return true
 }
 
-// tooManyCrashes reports whether more members seem to crash together than crash checks may declare
-// dead. The suspect m counts once, however often it has crashed.
+// tooManyCrashes reports whether so many members are failing together that the network may be at
+// fault. If so, the ordinary suspicion timeout applies for crashIntervals probe intervals. m is the
+// suspect being checked, and is counted only once.
 func (c *Core) tooManyCrashes(now time.Time, m *member) bool {
 	all := &c.crashChecks
 	recent := all.recentCrashes(&c.p, now)
@@ -340,7 +378,8 @@ func (all *crashChecks) recentCrashes(p *swim.Params, now time.Time) map[string]
 	return all.crashed
 }
 
-// reportCrash counts and explains the crash of m, which is about to be declared dead.
+// reportCrash counts the crash of m for tooManyCrashes, and records it for Explain and the log. m
+// is about to be declared dead.
 func (c *Core) reportCrash(now time.Time, m *member) {
 	if c.crashChecks.recentCrashes(&c.p, now) == nil {
 		c.crashChecks.crashed, c.crashChecks.crashesFrom = map[string]bool{}, now
@@ -349,7 +388,7 @@ func (c *Core) reportCrash(now time.Time, m *member) {
 	sp := detailsOf(m).suspicion
 	seen := len(sp.witnesses)
 	if !slices.Contains(sp.witnesses, c.p.Name) {
-		seen++ // in its final probe
+		seen++ // this node saw the crash only in its last ping to m
 	}
 	evidence, trace := swim.EvidenceVanished, swim.TraceVanished
 	if sp.refused {
@@ -359,16 +398,17 @@ func (c *Core) reportCrash(now time.Time, m *member) {
 	c.trace(swim.TraceEvent{Kind: trace, Node: m.Name(), N: seen})
 }
 
-// signOfLife ends the crash check of m, because m has sent a ping or answered a probe. At the
-// beginning of the crash check that does not count: the packet may be older than the crash.
+// signOfLife stops checking m for a crash, because m has sent a ping or answered a probe. A packet
+// in the first half of an ack timeout is ignored, because it may predate the crash.
 func (c *Core) signOfLife(now time.Time, m *member) {
 	if a := c.crashChecks.about(m); a != nil && now.Sub(a.began) > a.timeout/2 {
 		a.onAck(c, now, nil)
 	}
 }
 
-// onAck ends a crash check because the member lives. The crash check does not count as false after
-// a refusal, a pause, or if it was resumed, because then a new process has probably started.
+// onAck ends the check because the member is alive. If a connection to the member had broken, that
+// counts as a false alarm, unless the member has probably restarted. A restart is assumed after a
+// refused connection, a pause of this node, or a new incarnation.
 func (a *crashCheck) onAck(c *Core, now time.Time, _ *swim.Message) {
 	c.endCrashCheck(a.member)
 	if !a.broken {
@@ -386,12 +426,13 @@ func (a *crashCheck) onAck(c *Core, now time.Time, _ *swim.Message) {
 	}
 }
 
-// tooManyFalseAlarms reports whether there have been too many false alarms lately.
+// tooManyFalseAlarms reports whether there were maxFalseAlarms in the last falseAlarmTime.
 func (all *crashChecks) tooManyFalseAlarms(now time.Time) bool {
 	return now.Sub(all.falseAt[0]) < falseAlarmTime
 }
 
-// endCrashCheck ends the crash check of m, if there is one. A suspicion that it has caused goes on.
+// endCrashCheck stops checking whether m has crashed. If the check has made m suspect, m stays
+// suspect.
 func (c *Core) endCrashCheck(m *member) {
 	if a := c.crashChecks.about(m); a != nil {
 		c.end(&a.ping, a)
@@ -399,10 +440,13 @@ func (c *Core) endCrashCheck(m *member) {
 	}
 }
 
-// restartCrashChecks follows a pause of this process. Without crash checks, a crash that makes all
-// members busy would wait for the suspicion timeout. But only refusals after the pause count
-// towards a verdict, because a new process may have started, and whatever has paused this process
-// may keep the member silent. A crash check that has accused nobody ends with its second pause.
+// restartCrashChecks starts all checks for crashed members again after a pause of this process. A
+// crash can itself stall all members, so simply ending the checks would leave it to the suspicion
+// timeout.
+//
+// From now on, only newly refused connections confirm a crash. Earlier refusals do not, because the
+// member may have restarted. Nor does silence, because the member may be paused too. A second pause
+// ends a check, unless this node has already reported the crash.
 func (c *Core) restartCrashChecks(now time.Time) {
 	for _, a := range slices.Clone(c.crashChecks.active) {
 		if a.paused && !a.witness {
@@ -424,13 +468,17 @@ func (c *Core) endCrashChecks() {
 	}
 }
 
-// onDialed ends the crash check if the member has answered. A refusal is evidence of the crash.
+// onDialed handles the result of a TCP ping. An answer ends the check. At the first refused
+// connection, this node reports the crash. At a later one, it declares the member dead if enough
+// members agree.
 func (a *crashCheck) onDialed(c *Core, now time.Time, result dialResult) {
 	switch result {
 	case dialOK:
 		a.onAck(c, now, nil)
-		// The stream was answered and the packet was not, so a firewall may reject this node. The
-		// wire counts twice, because a member that looks around can be the second witness.
+		// The member answers over TCP but not over UDP, so a firewall may be rejecting traffic to
+		// this node. Others may then think that this node has crashed. Count the broken connection
+		// twice, which makes this node refute in advance. One broken connection is enough to get it
+		// declared dead, because a member without a connection can add the second crash report.
 		if a.broken && a.refusals == 0 {
 			c.recordBrokenConn(now, a.member)
 		}

@@ -6,24 +6,27 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// deathCheck finds out whether this node has missed the dead message about a suspect. No other
-// member would confirm that suspicion, so it would last for the longest timeout.
+// deathCheck shortens a suspicion if this node has missed the suspect's dead message. The other
+// members no longer probe the suspect, so nobody would confirm the suspicion, and it would last for
+// the maximum timeout.
 //
-// The check begins when a push/pull shows that the suspect is gone from another node's list. That
-// list may be wrong, as after a partition, so the suspect first gets a ProbeTimeout to refute. Then
-// the check sends a ping, indirect pings and a TCP ping. Any answer ends it. Without one, this node
-// accuses the suspect in gossip, as after a failed probe, and the suspicion has the shortest
-// timeout. If the port has refused the connection, it only lasts for RestartTolerance.
+// The check begins when a push/pull shows that another node lists the suspect as dead. That list
+// may be wrong, for example after a partition, so the suspect first gets one ProbeTimeout to
+// refute. Then the check sends a ping, indirect pings and a TCP ping. Any answer ends the check.
+// Without an answer, this node gossips a suspect message, and the suspicion gets the minimum
+// timeout. If the port has refused the connection, the suspicion lasts only for RestartTolerance.
 type deathCheck struct {
 	acksOnly
 	livenessCheck
 	refused bool
 }
 
-// checksPerTimeout spreads the checks of one push/pull, so that they do not fill a socket's buffer.
+// One push/pull can show many members as dead, and each is then pinged. At most checksPerTimeout of
+// these checks start per ProbeTimeout, so that their packets do not fill a socket buffer.
 const checksPerTimeout = 100
 
-// deadByMerge is suspectByMerge for a member that is gone from the other list. It begins the check.
+// deadByMerge handles a push/pull entry that lists m as dead. The entry may be wrong, so this node
+// only suspects m, and schedules pings to it (deathCheck).
 func (c *Core) deadByMerge(now time.Time, m *member, incarnation uint32) {
 	c.suspectByMerge(now, m, incarnation)
 	sp := detailsOf(m).suspicion
@@ -39,7 +42,8 @@ func (c *Core) deadByMerge(now time.Time, m *member, incarnation uint32) {
 	c.timers.Set(now, &d.timer, now.Add(c.p.ProbeTimeout+delay))
 }
 
-// onTimer sends the pings or, after them, shortens the suspicion.
+// onTimer pings the suspect on its first call. A second call means that no answer came, and
+// shortens the suspicion. The check is abandoned if this node is overloaded or receives nothing.
 func (d *deathCheck) onTimer(c *Core, now time.Time) {
 	m, sp := d.member, detailsOf(d.member).suspicion
 	switch {
@@ -61,7 +65,7 @@ func (d *deathCheck) onTimer(c *Core, now time.Time) {
 func (d *deathCheck) send(c *Core, now time.Time) {
 	m := d.member
 	verified := c.isVerified(now, m)
-	if !verified && !c.mayAsk(now, m) { // an invented member may have the address of a third party
+	if !verified && !c.mayAsk(now, m) { // a forged member may have a third party's address
 		d.end(c)
 		return
 	}

@@ -6,13 +6,14 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// pendingDial is a stream that the shell has been asked for.
+// pendingDial is a TCP connection that the core has asked its caller to make, and whose result is
+// still to come.
 type pendingDial struct {
 	kind    swim.DialKind
 	to      swim.Endpoint
 	peek    bool
 	began   time.Time
-	handler dialHandler // never nil for a DialPing; a DialPushPull with one belongs to no round
+	handler dialHandler // set for a DialPing, and for some unscheduled push/pulls
 }
 
 // dialHandler waits for the end of a TCP ping or a push/pull.
@@ -26,11 +27,11 @@ type dialResult uint8
 const (
 	dialFailed dialResult = iota
 	dialOK
-	dialRefused // see Core.Refused
-	dialSkipped // see Core.NotDialed
+	dialRefused // no process listens at the port
+	dialSkipped // no connection was attempted
 )
 
-// dials holds the streams that have not ended.
+// dials holds the pending dials by their ID.
 type dials map[swim.DialID]*pendingDial
 
 func (c *Core) dial(now time.Time, d swim.Dial, h dialHandler) swim.DialID {
@@ -45,8 +46,7 @@ func (c *Core) newDialID() swim.DialID {
 	return c.lastDial
 }
 
-// Dialed handles the end of the stream that the core has asked for under this ID. It
-// ignores unknown IDs.
+// Dialed reports the result of the dial with this ID. Unknown IDs are ignored.
 func (c *Core) Dialed(now time.Time, id swim.DialID, ok bool) {
 	result := dialFailed
 	if ok {
@@ -74,7 +74,9 @@ func (c *Core) endDial(now time.Time, id swim.DialID, result dialResult) {
 			c.reconcile.Stale.Synced(now)
 		}
 		if d.peek {
-			return // not part of a round, because rounds must not wait for a non-member: see updateFromNonMember
+			// Do not let this push/pull affect when the next regular one runs. Its peer may be a
+			// non-member, which must not be able to cause a delay.
+			return
 		}
 		if d.handler != nil {
 			d.handler.onDialed(c, now, result)
@@ -97,13 +99,14 @@ func (c *Core) endDial(now time.Time, id swim.DialID, result dialResult) {
 	}
 }
 
-// Refused takes the place of Dialed for a DialPing that the member's host has refused, because no process
-// listens at the port.
+// Refused is called instead of Dialed if the member's host has refused a DialPing because no
+// process listens at the port.
 func (c *Core) Refused(now time.Time, id swim.DialID) {
 	c.endDial(now, id, dialRefused)
 }
 
-// NotDialed takes the place of Dialed for a DialPing that the shell has not tried, as with DisableTcpPingsForNode.
+// NotDialed is called instead of Dialed if a TCP ping was not attempted, for example because of
+// DisableTcpPingsForNode.
 func (c *Core) NotDialed(now time.Time, id swim.DialID) {
 	c.endDial(now, id, dialSkipped)
 }

@@ -8,57 +8,60 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Before this node declares a member dead, it pings the member once more: the final probe.
-// It does so when a suspicion runs out, and when another member has declared the death.
-// If the ping is not answered, a stream or a second ping follows. The ping carries the
-// accusation, so that the member can refute in the ack. Gossip about the member does not
-// wait for the final probe.
+// Before this node declares a member dead, it pings the member once more: the final probe. This
+// keeps a healthy member listed when a faulty node has suspected it or its refutation was lost.
 //
-//	accused                                                   dead
+// The final probe runs when a suspicion is about to expire, and when another member's dead message
+// arrives. The ping carries the suspect or dead message, so that the member can refute in its ack.
+// Without an ack, a TCP ping or a second UDP ping follows. Gossip about the member does not wait
+// for the final probe.
+//
+//	suspected                                                 dead
 //	├──────────────────── suspicion ─────────────────────────────┤
-//	                                       ping ── stream ── end ┘
+//	                                     ping ── TCP ping ── end ┘
 //
-// The earliest final probes end together with the suspicion, so they take no extra time. Another
-// member's verdict takes effect one ack timeout later, and not before earliestRemoteDead. It can do so
-// sooner if the member's port refuses the stream. A starved node waits longer: see
-// suspicionTimer.onTimer.
+// A member that answers is "spared": its suspicion timeout starts again. An answer to any other
+// probe during the suspicion has the same effect.
 //
-// A healthy member that a sick node has accused is spared if it answers. An answer to any probe since the
-// suspicion began counts as much.
+// At the nodes that send the TCP ping without delay (see below), the final probe ends together with
+// the suspicion, so it adds no delay. Another member's dead message takes effect one ack timeout
+// after it arrives, and not before earliestRemoteDead. It can take effect sooner if the member's
+// port refuses the TCP ping. A CPU-starved node waits longer.
 //
-// All suspicions of a member run out together. So every node pings, but only a few open their
-// streams at once. The final probes of the others last until their turn, and usually end with the
-// verdict of those few: see streamWait. A dead member costs each node two pings, rarely a third. A
-// starved node repeats the stream.
+// The suspicions of one member expire at all nodes together. Every node sends the UDP ping, but
+// only a few send the TCP ping at once. The others wait for a random time (streamWait), and usually
+// receive the dead message from those few in the meantime. So a dead member costs each node two
+// pings, rarely three. A CPU-starved node repeats the TCP ping.
 
-// finalProbe is a suspect's last chance to answer. It begins shortly before the suspicion timeout,
-// or when another member declares the suspect dead. It sends a ping with the suspect or dead
-// message and, without an ack, a TCP ping or further UDP pings. An answer ends it and restarts the
-// suspicion timeout. Otherwise it ends with the suspicion: the member refutes or is declared dead.
+// finalProbe is the last ping to a suspect before it is declared dead. An answer ends it and
+// restarts the suspicion timeout. Otherwise it ends when the member refutes or is declared dead.
 //
-// After a forged dead message, a member has three quarters of the minimum suspicion timeout to
-// answer, and 10 s at most. A forged crash confirmation shortens that to ProbeTimeout, and a port
-// that refuses TCP can shorten it further. A member that answers later is removed until it refutes.
-// Forged dead messages make a node ping the member ten times a second at most.
+// It also limits the harm of a forged dead message. The member has three quarters of the minimum
+// suspicion timeout to answer, and 10 s at most. A forged crash report shortens that to
+// ProbeTimeout, and a port that refuses TCP can shorten it further. A member that answers later is
+// removed until it refutes. Forged dead messages make a node ping the member ten times a second at
+// most.
 type finalProbe struct {
 	acksOnly
 	livenessCheck
-	streamAt time.Time // while the stream waits for this node's turn; otherwise zero
+	streamAt time.Time // when to send a delayed TCP ping; zero if none is delayed
 }
 
-// finalProbeDialers is how many members, on average, open the stream of a final probe at once,
-// besides the accusers.
+// finalProbeDialers is how many members, on average, try TCP without delay before they declare a
+// suspect dead. The members whose own probes failed do so in addition.
 const finalProbeDialers = 8
 
-// streamWait returns how long the stream of a final probe of m waits for another node's verdict.
-// That verdict replaces the stream only if the probes of several members have failed before it,
-// because m may answer only over streams.
+// streamWait returns how long to delay the last TCP ping to the suspect m. Another node's dead
+// message may arrive meanwhile and make the ping unnecessary. There is no delay until the probes of
+// several members have failed, because m may be reachable only over TCP.
 func (c *Core) streamWait(now time.Time, m *member) time.Duration {
 	sp := detailsOf(m).suspicion
-	mayHaveCrashed := len(sp.witnesses) > 0 // then a refusal ends the final probe sooner
+	mayHaveCrashed := len(sp.witnesses) > 0 // a refused connection would confirm that sooner
 	mayAnswer := len(sp.confirmers) < max(1, sp.k) || sp.spared > 0
 	earlyDeadMsg := sp.declaredDead && now.Before(sp.earliestRemoteDead(&c.p))
-	needsOwnProof := mayAnswer || earlyDeadMsg || c.keyed(m) // no liar may remove a member with a key that answers
+	// Ping m without waiting for another node's dead message if m may well be alive. Also do so if
+	// m has an identity key, so that a malicious member cannot remove m.
+	needsOwnProof := mayAnswer || earlyDeadMsg || c.keyed(m)
 	dialsAtOnce := mayHaveCrashed || needsOwnProof || sp.suspectedBy(c.p.Name)
 	if dialsAtOnce || !c.p.PingsOverStream(&m.Record().Node) {
 		return 0
@@ -66,17 +69,17 @@ func (c *Core) streamWait(now time.Time, m *member) time.Duration {
 	return swim.Stagger(c.rng, c.table.Count(swim.Alive), finalProbeDialers, c.p.ProbeTimeout)
 }
 
-// MaxSpared is how often an answer can put off the end of one suspicion. A member that answers MaxSpared times
-// without a refutation loses too many packets to stay a member.
+// MaxSpared is how often an ack can restart the timeout of one suspicion. A member that answers
+// this often, but whose refutation never arrives, loses too many packets to stay a member.
 const MaxSpared = 3
 
-// allowsFinalProbe reports whether a final probe can still spare the suspect.
+// allowsFinalProbe reports whether the suspect still gets a last ping before it is declared dead.
 func (s *suspicion) allowsFinalProbe(p *swim.Params) bool {
 	return p.Has(swim.MechVerify) && s.spared < MaxSpared
 }
 
-// finalProbeDue returns when the final probe of m must begin, so that it ends together with the
-// suspicion. Without a final probe it returns the end.
+// finalProbeDue returns when to send the last ping to the suspect m, so that the ping times out
+// together with the suspicion. If m gets no such ping, it returns the end of the suspicion.
 func (c *Core) finalProbeDue(m *member) time.Time {
 	sp := detailsOf(m).suspicion
 	due := sp.deadline()
@@ -86,7 +89,8 @@ func (c *Core) finalProbeDue(m *member) time.Time {
 	return swim.MaxTime(sp.start, due)
 }
 
-// suspectAnswered notes an answer of m, if m is suspect.
+// suspectAnswered records an ack from m if m is suspect. The ack also counts as the answer to a
+// pending last ping (finalProbe).
 func (c *Core) suspectAnswered(now time.Time, m *member) {
 	if sp := detailsOf(m).suspicion; sp != nil {
 		sp.answered = now
@@ -96,8 +100,8 @@ func (c *Core) suspectAnswered(now time.Time, m *member) {
 	}
 }
 
-// spareIfAnswered puts off the end of m's suspicion if m has answered a probe since the
-// suspicion began: m is alive and has a refutation to send.
+// spareIfAnswered restarts m's suspicion timeout if m has answered a probe since the timeout began,
+// because m is alive and its refutation should follow. It reports whether it did.
 func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 	sp := detailsOf(m).suspicion
 	if !sp.allowsFinalProbe(&c.p) || !sp.answered.After(sp.start) {
@@ -107,14 +111,15 @@ func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 	return true
 }
 
-// startFinalProbe begins the final probe of m, which must be suspect, unless one is in progress.
-// It returns false if m is to be declared dead without a final probe.
+// startFinalProbe pings the suspect m a last time before it is declared dead, unless that is
+// already in progress. It returns false if m is to be declared dead without this ping.
 func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 	sp := detailsOf(m).suspicion
 	if final := sp.finalProbe; final != nil {
-		if !final.streamAt.IsZero() { // the verdict has come for which the final probe has waited
+		if !final.streamAt.IsZero() { // a dead message came, so stop waiting for one
 			c.timers.Set(now, &sp.timer, final.began.Add(final.timeout))
-		} else if final.stream == 0 && final.timer.Scheduled() { // a verdict has come, which may let the stream begin sooner
+		} else if final.stream == 0 && final.timer.Scheduled() {
+			// A dead message has arrived, so the TCP ping may be due sooner.
 			c.timers.Set(now, &final.timer, final.began.Add(final.streamAfter(c)))
 		}
 		return true
@@ -142,7 +147,7 @@ func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 	return true
 }
 
-// streamAfter returns how long a final probe waits for an ack before it tries a stream.
+// streamAfter returns how long to wait for the suspect's UDP ack before trying TCP.
 func (l *finalProbe) streamAfter(c *Core) time.Duration {
 	if detailsOf(l.member).suspicion.declaredDead && l.member.Record().AcceptsWires() && l.streamAt.IsZero() {
 		return l.earlyStream(c)
@@ -150,10 +155,11 @@ func (l *finalProbe) streamAfter(c *Core) time.Duration {
 	return l.timeout / 2
 }
 
-// earliestRemoteDead returns the earliest time at which this node believes another member's verdict.
-// That member may lie, or have intervals that are much too short. So the accused gets three
-// quarters of this node's shortest suspicion; the last quarter allows for an accusation that arrived
-// late. If there are signs of a crash, the accused gets only the time to answer.
+// earliestRemoteDead returns the earliest time at which this node accepts another member's dead
+// message about the suspect. The sender may be malicious, or have far too short timeouts. So the
+// suspect gets three quarters of this node's minimum suspicion timeout to refute. (Not all of it,
+// because this node may have heard of the suspicion late.) After a crash report or a refused
+// connection, the suspect gets only ProbeTimeout.
 func (s *suspicion) earliestRemoteDead(p *swim.Params) time.Time {
 	wait := p.ProbeTimeout
 	if len(s.witnesses) == 0 && !s.refused {
@@ -162,15 +168,16 @@ func (s *suspicion) earliestRemoteDead(p *swim.Params) time.Time {
 	return s.start.Add(wait)
 }
 
-// timeToRefute returns three quarters of the shortest suspicion: see earliestRemoteDead.
+// timeToRefute returns three quarters of the shortest timeout that this suspicion can have.
 func (s *suspicion) timeToRefute() time.Duration { return cmp.Or(s.capped, s.min) / 4 * 3 }
 
-// maxRemoteDeadWait bounds that wait, because a node with very long intervals relies on the verdicts of others.
+// maxRemoteDeadWait is the longest that this node waits before it accepts another member's dead
+// message. A node with very long intervals relies on those messages to detect failures.
 const maxRemoteDeadWait = 10 * time.Second
 
-// onTimer tries a stream when the last ping is not answered in time. Halfway through the ack
-// timeout it sends a second ping, if it has tried the stream earlier or cannot try one yet. If a
-// verdict has to wait, one more ping follows just before the end.
+// onTimer pings the suspect again, because no ack has come. It uses TCP once, and otherwise UDP. If
+// the TCP ping is not due halfway through the ack timeout, a UDP ping goes out then. In a long
+// wait, one more ping follows a ProbeTimeout before the end.
 func (l *finalProbe) onTimer(c *Core, now time.Time) {
 	m := l.member
 	if now.Before(l.streamAt) {
@@ -194,9 +201,9 @@ func (l *finalProbe) onTimer(c *Core, now time.Time) {
 	}
 }
 
-// shortenFinalProbe ends the wait of another member's verdict sooner, because there is a new sign
-// of a crash. A host may refuse streams and still take packets, so the member has at least one ack
-// timeout after the accusation to refute.
+// shortenFinalProbe makes another member's dead message take effect sooner, because there is new
+// evidence of a crash. The suspect keeps at least one ack timeout from the start of the suspicion
+// to refute, because a host may refuse TCP and still accept UDP.
 func (c *Core) shortenFinalProbe(now time.Time, sp *suspicion) {
 	l := sp.finalProbe
 	if l == nil || !sp.declaredDead {
@@ -207,11 +214,12 @@ func (c *Core) shortenFinalProbe(now time.Time, sp *suspicion) {
 		return
 	}
 	c.timers.Set(now, &sp.timer, sp.start.Add(l.timeout))
-	sp.extensionLeft = min(sp.extensionLeft, c.p.ProbeInterval) // enough to read a refutation that waits in the socket
+	// Limit how far a pause of this node can extend the suspicion. One interval is enough to read a
+	// refutation that waits in the socket.
+	sp.extensionLeft = min(sp.extensionLeft, c.p.ProbeInterval)
 }
 
-// onAck ends a final probe because the member has answered a ping, and lets its
-// suspicion begin again.
+// onAck restarts the suspicion timeout, because the suspect has answered its last ping.
 func (l *finalProbe) onAck(c *Core, now time.Time, _ *swim.Message) {
 	l.end(c)
 	c.endCrashCheck(l.member)
@@ -219,17 +227,19 @@ func (l *finalProbe) onAck(c *Core, now time.Time, _ *swim.Message) {
 	c.restartSuspicion(now, l.member, now)
 }
 
-// restartSuspicion lets m's suspicion begin again at the time of m's answer. So m gets the whole
-// timeout to refute.
+// restartSuspicion restarts m's suspicion timeout from the time of m's answer, so that m gets the
+// whole timeout to refute.
 func (c *Core) restartSuspicion(now time.Time, m *member, answered time.Time) {
 	sp := detailsOf(m).suspicion
 	c.trace(swim.TraceEvent{Kind: swim.TraceSpared, Node: m.Name()})
 	c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceSpared})
-	if incarnationsLeft(now, m.Incarnation()) >= refuteRoom { // otherwise m may be unable to refute yet
+	// Only MaxSpared restarts are allowed. Do not count this one if m may be unable to refute yet,
+	// because its incarnation is near the highest that nodes accept.
+	if incarnationsLeft(now, m.Incarnation()) >= refuteRoom {
 		sp.spared++
 	}
 	if sp.refused {
-		sp.extensionLeft = maxExtensions * sp.min // see shortenFinalProbe
+		sp.extensionLeft = maxExtensions * sp.min // undo the limit of shortenFinalProbe
 	}
 	if sp.check != nil {
 		sp.check.end(c)
@@ -238,11 +248,14 @@ func (c *Core) restartSuspicion(now time.Time, m *member, answered time.Time) {
 	sp.refused = false
 	sp.notAfter = time.Time{}
 	c.setSuspicionTimer(now, m)
-	// m was seen to crash or was declared dead, and now it answers again and again without a refutation.
-	// So m is a new process that has not joined, or has joined another cluster. Its table tells which, but
-	// regular push/pulls leave suspects out. The first answer does not count, because a node of another
-	// cluster needs time to join its own. A member with a key gets the push/pull too, because a liar can
-	// stop its packets and use up the signature checks for gossip. The record of m in the answer is always checked.
+	// Start a push/pull with m if it keeps answering without refuting; regular push/pulls skip
+	// suspects. If m had crashed or was declared dead, the answers come from a new process. Its
+	// member list shows whether it has not joined yet or has joined another cluster. Wait for the
+	// second answer, to give it time to join.
+	//
+	// Do the same if m has an identity key. A malicious member can block m's packets and exhaust
+	// the rate limit for checking signatures in gossip. In a push/pull, m's own signature is always
+	// checked.
 	mayBeNewProcess := sp.declaredDead || slices.Contains(sp.witnesses, c.p.Name)
 	if sp.spared > 1 && (mayBeNewProcess || c.keyed(m)) {
 		c.syncWithSuspect(now, m, false)

@@ -13,8 +13,15 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// countChange counts a metadata change or a return of a known member, and begins the load if it is time. For unknown members
-// see queueUnknown.
+// This file gossips under load, which means high churn: many joins and metadata changes per second.
+// In a single queue, these would delay suspect messages and refutations. So under load each class
+// of update has its own queue, and joins and metadata changes are sent less often and in shorter
+// forms. Extra push/pulls repair what members then miss.
+//
+// An update with a "head start" of n is queued as if it had been sent n times already.
+
+// countChange counts a join, a return or a metadata change of a member. If such changes are too
+// frequent, it switches gossip to the rules for heavy churn.
 func (c *Core) countChange(now time.Time) {
 	c.endLoadIfOver(now)
 	if !c.pacer.Changed(now) {
@@ -26,7 +33,7 @@ func (c *Core) countChange(now time.Time) {
 	}
 }
 
-// endLoadIfOver returns to the rules for a quiet cluster if the pacer says so.
+// endLoadIfOver returns to the ordinary gossip rules if the heavy churn has ended.
 func (c *Core) endLoadIfOver(now time.Time) {
 	if !c.pacer.LoadEnds(now) {
 		return
@@ -38,8 +45,8 @@ func (c *Core) endLoadIfOver(now time.Time) {
 	}
 }
 
-// cutHeadStart returns the head start with which an update of a class is sent CutLimit times, or 0 if that update
-// needs the whole transmit limit.
+// cutHeadStart returns how many transmissions an update of this class skips during heavy churn, so
+// that only CutLimit remain. It returns 0 if the update must be sent the full number of times.
 func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 	if class < gossip.Join || !c.missesAreRepaired(now) {
 		return 0
@@ -47,8 +54,8 @@ func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 	return max(0, c.pacer.TransmitLimit()-c.pacer.CutLimit())
 }
 
-// headStartUnderLoad returns cutHeadStart for an update that is being queued under load. If that cuts the update short, it also
-// asks for extra rounds.
+// headStartUnderLoad returns how many transmissions a new update skips during heavy churn. If it skips any,
+// headStartUnderLoad requests extra push/pulls to make up for them.
 func (c *Core) headStartUnderLoad(now time.Time, class table.Class) (headStart int) {
 	headStart = c.cutHeadStart(now, class)
 	switch {
@@ -61,8 +68,9 @@ func (c *Core) headStartUnderLoad(now time.Time, class table.Class) (headStart i
 	return headStart
 }
 
-// missesAreRepaired reports whether push/pulls are on, and 99 % of the members present have announced FlagShort.
-// Only these members have extra rounds of push/pull under load: see reconcile.Steady.
+// missesAreRepaired reports whether members that miss an update will soon get it by push/pull.
+// Push/pulls must be on, and 99 % of the alive and suspect members must run extra ones during heavy
+// churn, which they announce with FlagShort.
 func (c *Core) missesAreRepaired(now time.Time) bool {
 	if c.pacer.RecountIsDue(now) {
 		others := 0
@@ -76,7 +84,7 @@ func (c *Core) missesAreRepaired(now time.Time) bool {
 	return c.pacer.Repaired()
 }
 
-// loadRound sends a round of updates about members under load.
+// loadRound gossips the queued updates to a few members during heavy churn.
 func (c *Core) loadRound(now time.Time) {
 	if c.gossip.Len() == 0 {
 		return
@@ -115,9 +123,10 @@ func (c *Core) loadRound(now time.Time) {
 	}
 }
 
-// loadTarget is patternTarget under load, for a packet that begins with the class first. It returns nil for a
-// random member. Joins and metadata changes never travel with a ping here, so zones need no second step among all
-// members, as they do in patternTarget.
+// loadTarget returns the fixed target of the next gossip packet during heavy churn, or nil for a
+// random member. first is the class of updates that the packet begins with. Unlike patternTarget,
+// it has no special case for transmission 3 (zones.go), because joins and metadata changes are then
+// never piggybacked on pings.
 func (c *Core) loadTarget(now time.Time, first table.Class, limit int) *member {
 	sent, ok := c.pacer.LoadStep()
 	if !ok {
@@ -130,8 +139,9 @@ func (c *Core) loadTarget(now time.Time, first table.Class, limit int) *member {
 	return c.memberAtStep(now, sent/gossip.PatternStep, limit)
 }
 
-// leadingClass returns the earliest class of InOrder(first) that has updates. That class decides about the target of
-// the packet. A class that has only a metadata change of this node is skipped, because that takes little of the packet.
+// leadingClass returns the class of updates that determines a packet's target. That is first, or if
+// it is empty, the most urgent class with updates. A class with only this node's own metadata
+// change counts as empty, because that fills little of the packet.
 func (c *Core) leadingClass(first table.Class) table.Class {
 	ownMetaChange := c.self != nil && c.self.Update != nil && c.announcedMetaChange()
 	for _, class := range gossip.InOrder(first) {
@@ -144,15 +154,17 @@ func (c *Core) leadingClass(first table.Class) table.Class {
 	return gossip.Suspicion
 }
 
-// announcedMetaChange reports whether the last update about this node is an ordinary metadata change. It is not
-// if the node is leaving, or was accused less than a ProbeInterval before.
+// announcedMetaChange reports whether the last update about this node is an ordinary metadata
+// change. It is not if this node is leaving, or was suspected less than a ProbeInterval before that
+// update.
 func (c *Core) announcedMetaChange() bool {
 	return !c.leaving && c.own.announced.Sub(c.own.suspectedAt) > c.p.ProbeInterval
 }
 
-// fillByClass takes the place of takeUpdates under load. It fills the last datagram, which is empty and goes to m, with updates
-// from the classes of InOrder(first), one after the other. If m reads short records, m gets joins and metadata changes in that
-// form, or an offer of them. fillByClass returns the bytes that it has used, and whether some updates had no room.
+// fillByClass fills an empty gossip packet to m during heavy churn. It takes the updates of class
+// first, and then the others by urgency. If m supports it, joins and metadata changes are encoded
+// compactly, or only named so that m can request them. It returns the bytes used, and whether some
+// updates did not fit.
 func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, full bool) {
 	room := c.p.PacketRoom
 	offers := c.gossip.Offers()
@@ -160,7 +172,8 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 	for _, class := range gossip.InOrder(first) {
 		queue := c.gossip.Of(class)
 		short := class >= gossip.Join && m.Record().ReadsShort()
-		// The queue knows the length of the long form. So it chooses again for the room that shorter forms leave.
+		// The queue assumes the full encoding of each update. Compact encodings leave room, so keep
+		// asking it for more.
 		var taken *transmit.Entry[update]
 		for used == 0 || used < room {
 			chosen, _ := queue.Next(wire.CompoundPartLen, room-used, used == 0)
@@ -194,8 +207,8 @@ func (c *Core) fillByClass(m *member, first table.Class, limit int) (used int, f
 	return min(room, used), waiting > 0
 }
 
-// classOf returns the class in which n is queued. A metadata change that replaces a queued refutation takes over
-// its class, because the change must now refute the accusation at all members.
+// classOf returns the priority class of the update n. A metadata change that replaces a queued
+// refutation is as urgent as that refutation, because it now does the refuting.
 func (c *Core) classOf(n *update) table.Class {
 	e := n.About.Update
 	refutationQueued := e != nil && e.Value.Class == gossip.Suspicion && e.Value.Kind == wire.TypeAlive
@@ -206,8 +219,9 @@ func (c *Core) classOf(n *update) table.Class {
 	return n.Class
 }
 
-// mayOffer reports whether a member that reads short records gets an offer of m's record in its place. Records
-// with keys are always sent. The name of this node must be short, so that an offer is shorter than its records.
+// mayOffer reports whether gossip may carry only m's name and incarnation, and let the receiver
+// request the whole record. Records with keys are always sent whole. Such a packet also includes
+// this node's name, so that name must be short, or nothing would be saved.
 func (c *Core) mayOffer(m *member) bool {
 	if !c.pacer.MayOffer(len(m.Record().Meta)) || c.gossip.Offers().Len() >= wire.MaxOffered {
 		return false
@@ -217,9 +231,12 @@ func (c *Core) mayOffer(m *member) bool {
 	return c.self != nil && namesFit && !mayHaveKey
 }
 
-// handleOffer asks for the offered records that may be new. The request goes to the known address of a member
-// that has been heard, or that has sent the offer from there. It is no longer than the offer. So a forged offer reaches
-// no third party that the ack of a forged ping would not reach.
+// handleOffer handles gossip that names members' records without including them. It requests those
+// that may be new to this node.
+//
+// A forged message must not reach more third parties than a forged ping would. So the request is no
+// longer than o, and goes only to a member's known address. That member must be known to be real,
+// or o must have come from its address.
 func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) {
 	from := c.table.Find(o.From)
 	if from == nil || from == c.self || from.Gone() {
@@ -231,8 +248,9 @@ func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) 
 	request := wire.Request{Number: o.Number}
 	for bit, rest := uint64(1), o.Records; len(rest) > 0; bit <<= 1 {
 		incarnation, name, after, _ := wire.CutOffered(rest)
-		// A member that is gone may come back at another address with a lower incarnation. A record of this
-		// node with the same incarnation may differ from the true one, and then needs a refutation.
+		// Request more than higher incarnations. A dead or left member may return at another
+		// address with a lower one. And a record of this node at its current incarnation may be
+		// false, and need a refutation.
 		m := c.table.Find(name)
 		mayBeNewer := m == nil || m.Gone() || incarnation > m.Incarnation()
 		mayNeedRefutation := !mayBeNewer && m == c.self && incarnation == m.Incarnation()
@@ -246,9 +264,10 @@ func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) 
 	}
 }
 
-// handleRequest sends the present records of the members that a request asks for, and takes their bytes from the
-// budget. It leaves out a member that has been accused since the offer, because the accusation may have raised
-// the incarnation without bringing the record.
+// handleRequest sends the member records that a peer has requested, after gossip had only named
+// them. The bytes count against the gossip rate limit. Members that are no longer alive are
+// skipped: a suspect or dead message may have raised the stored incarnation without bringing the
+// matching record.
 func (c *Core) handleRequest(now time.Time, r *wire.Request) {
 	if !c.pacer.Loaded() {
 		return
@@ -274,7 +293,7 @@ func (c *Core) handleRequest(now time.Time, r *wire.Request) {
 		bytes += size
 	}
 	for i := first; i < len(c.fx.Datagrams); i++ {
-		c.fx.Datagrams[i].Gossip = true // pings and acks must not wait behind them
+		c.fx.Datagrams[i].Gossip = true // so that pings and acks do not queue behind the records
 	}
 	c.pacer.AnsweredRequest(now, bytes)
 }

@@ -7,13 +7,16 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/gossip"
 )
 
-// gossipTargets returns random members for a round. Members dead for less than GossipToTheDeadTime
-// get updates too, because they may still refute. Unheard members get no gossip, and one of them
-// gets a reachability check. full says that the last packet had no room for all updates.
+// gossipTargets returns random members for a gossip round. It includes members that have been dead
+// for less than GossipToTheDeadTime, because they may still refute. It skips members whose address
+// may be forged, but pings one of them to find out. full says that the last packet had no room for
+// all updates.
 func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 	pinged, packets := false, c.p.GossipNodes
 	if full && c.pacer.ManyHaveCrashed() {
-		packets *= 2 // or the verdicts would replace the accusations before all members have heard these
+		// Send twice as many packets. Otherwise dead messages would replace the queued suspect
+		// messages before those have reached all members.
+		packets *= 2
 	}
 	eligible := func(m *member) bool {
 		if !c.getsGossip(now, m) {
@@ -33,10 +36,12 @@ func (c *Core) getsGossip(now time.Time, m *member) bool {
 	switch {
 	case m == c.self || m.State() == swim.Left:
 		return false
-	case len(c.busy) > 0 && c.busy[m.Endpoint()]: // earlier gossip to m is still under way
+	case len(c.busy) > 0 && c.busy[m.Endpoint()]: // earlier gossip to m is still being written
 		return false
 	case c.health.IsolationTimedOut(now) && !c.leaving:
-		return false // if this node can still send, it would accuse every healthy member
+		// This node has received nothing for so long that it declares everybody dead. If it can
+		// still send, its gossip would make every healthy member refute.
+		return false
 	case m.State() != swim.Alive && c.pacer.ManyHaveCrashed():
 		return false
 	case m.State() == swim.Dead:
@@ -45,11 +50,11 @@ func (c *Core) getsGossip(now time.Time, m *member) bool {
 	return true
 }
 
-// Select sets the selection for the next inputs.
+// Select sets which members the following inputs may choose for gossip and push/pulls.
 func (c *Core) Select(sel swim.Selection) { c.selection = sel }
 
-// choose returns up to k random members that are eligible and selected. The preferred
-// member comes first if it is eligible.
+// choose returns up to k random members that are eligible and that the program's selection allows.
+// The selection's preferred member comes first if it is eligible.
 func (c *Core) choose(k int, eligible func(*member) bool) []*member {
 	pool := c.selection.Pool
 	preferred := c.table.Named(c.selection.Preferred)
@@ -70,16 +75,16 @@ func (c *Core) choose(k int, eligible func(*member) bool) []*member {
 	return picked
 }
 
-// patternTarget returns the member that gets packet i of a round, or nil if a
-// random one gets it.
+// patternTarget returns the member that gets packet i of a round, or nil if a random member gets
+// it.
 //
-// If all targets were random, and each node sent an update λ times, the update would
-// miss a member with probability e^-λ. So every second transmission, from the first on,
-// follows a pattern: its target is the member at a fixed distance behind this node in the
-// order of ranks. Members that are gone do not count. All nodes use the same distance for
-// the same transmission, and change it every PatternLasts. So each member is the target
-// of equally many nodes, and misses the update only if all of them miss it. If what is new
-// does not fit into one packet, the rest goes to the same member.
+// If all targets were random, and each node sent an update λ times, the update would miss a member
+// with probability e^-λ. So every second transmission, starting with the first, follows a pattern:
+// it goes to the member at a fixed distance after this node in the order of ranks (name hashes),
+// skipping members that are gone. All nodes use the same distance for the same transmission, and
+// change it every PatternLasts. So each member is the target of equally many nodes, and misses the
+// update only if all of them miss it. If the new updates do not fit into one packet, the rest go to
+// the same member.
 func (c *Core) patternTarget(now time.Time, i, limit int, hasUpdates bool) *member {
 	if !c.followsPattern() {
 		return nil
@@ -91,7 +96,8 @@ func (c *Core) patternTarget(now time.Time, i, limit int, hasUpdates bool) *memb
 	case sendsUpdates && sent%gossip.PatternStep == 0:
 		step = sent / gossip.PatternStep
 	case hasUpdates && sent == anywhereEvery && c.prefersZone():
-		step = anywhereEvery // patternMember takes this step among all members, like step 0: see zones.go
+		// Like step 0, this step chooses among the members of all zones.
+		step = anywhereEvery
 	case !sendsUpdates && c.p.UserGossip && i%gossip.PatternStep == 0:
 		step = c.pacer.UserStep()
 	default:
@@ -100,8 +106,8 @@ func (c *Core) patternTarget(now time.Time, i, limit int, hasUpdates bool) *memb
 	return c.memberAtStep(now, step, limit)
 }
 
-// memberAtStep returns the target for one of the steps of the pattern, or nil if that member gets no gossip.
-// limit is the transmit limit.
+// memberAtStep returns the member that patternTarget's fixed sequence of targets has at this step,
+// or nil if that member gets no gossip. limit is how often an update is sent.
 func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
 	steps := (limit + gossip.PatternStep - 1) / gossip.PatternStep
 	m := c.patternMember(step, func(members int) int { return gossip.PatternDistance(now, step, steps, members) })
@@ -111,18 +117,19 @@ func (c *Core) memberAtStep(now time.Time, step, limit int) *member {
 	return m
 }
 
-// followsPattern reports whether targets may be chosen by their rank.
+// followsPattern reports whether gossip targets may be chosen by their position in the order of
+// name hashes, instead of at random.
 func (c *Core) followsPattern() bool {
 	inCluster := c.table.Live() >= 2 && c.self != nil
 	userSelects := c.selection.Pool != nil || c.selection.Preferred != ""
 	return inCluster && c.p.Has(swim.MechPattern) && !userSelects
 }
 
-// roundRobinTarget returns the member that gets packet i of a shortened round, or nil if a random one gets it.
+// roundRobinTarget picks members in turn, for a gossip round that needs fewer packets than usual.
+// It returns the target of packet i, or nil if a random member gets it.
 //
-// The targets of one round differ, but those of several short rounds would not if they were random. In a small cluster
-// a broadcast would then go to some members twice and to others never. So the members take turns, in the order
-// of ranks.
+// Random targets may repeat from one such round to the next. In a small cluster, a broadcast would
+// then reach some members twice and others never.
 func (c *Core) roundRobinTarget(now time.Time, i int) *member {
 	if !c.followsPattern() {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// appendUpdate appends the message of n.
+// appendUpdate appends the encoded message for the update n to dst.
 func appendUpdate(dst []byte, n *update) []byte {
 	m := n.About.Record()
 	switch n.Kind {
@@ -29,7 +29,7 @@ func appendUpdate(dst []byte, n *update) []byte {
 	return recordOf(n, new(swim.Versions)).Append(dst)
 }
 
-// recordOf returns the message of an update of the kind alive. Its version bytes may be in room.
+// recordOf returns the alive message for the update n. room is a buffer for its version bytes.
 func recordOf(n *update, room *swim.Versions) wire.Alive {
 	m := n.About.Record()
 	incarnation := n.Incarnation
@@ -43,8 +43,8 @@ func recordOf(n *update, room *swim.Versions) wire.Alive {
 	return m.AliveMessage(incarnation, vsn)
 }
 
-// addUpdate appends the message of n to fx.Msgs, and returns its length. short asks for a short record, and n must
-// then be of the kind alive.
+// addUpdate appends the encoded message for n to fx.Msgs, and returns its length. short selects the
+// compact encoding, which exists only for alive updates.
 func addUpdate(fx *swim.Effects, n *update, short bool) int {
 	if short {
 		return fx.Keep(recordOf(n, new(swim.Versions)).AppendShort(fx.Buf))
@@ -52,8 +52,8 @@ func addUpdate(fx *swim.Effects, n *update, short bool) int {
 	return fx.Keep(appendUpdate(fx.Buf, n))
 }
 
-// queueUrgent queues an update that is not about a newcomer. Such an update has a burst of rounds
-// of its own: see gossip.Pacer.Urge. Under load a metadata change has none.
+// queueUrgent queues an update so that it does not wait behind the gossip of joins. It is used for
+// all updates except joins. During heavy churn, a metadata change gets no such priority.
 func (c *Core) queueUrgent(now time.Time, n update, headStart int) {
 	if !c.pacer.Loaded() || !c.isMetaChange(&n) {
 		c.pacer.MarkUrgent()
@@ -61,7 +61,8 @@ func (c *Core) queueUrgent(now time.Time, n update, headStart int) {
 	c.queue(now, n, headStart)
 }
 
-// isMetaChange reports whether n is an ordinary metadata change. One of this node counts too, although it is queued with the accusations.
+// isMetaChange reports whether n is an ordinary metadata change, of another member or of this node.
+// n's class alone cannot tell, because updates about this node are always in the most urgent class.
 func (c *Core) isMetaChange(n *update) bool {
 	if c.classOf(n) == gossip.MetaChange {
 		return true
@@ -69,15 +70,17 @@ func (c *Core) isMetaChange(n *update) bool {
 	return n.About == c.self && c.announcedMetaChange()
 }
 
-// queue adds an update to the gossip, in place of an older one about the same member, and
-// schedules a round. The update starts as if it had been sent headStart times; headStart
-// must be below the transmit limit.
+// queue adds an update to the gossip, in place of an older one about the same member, and schedules
+// its sending. The update counts as already sent headStart times, which must be below the transmit
+// limit.
 func (c *Core) queue(now time.Time, n update, headStart int) {
 	c.push(now, n, headStart)
 	sp := detailsOf(n.About).suspicion
 	crash := sp != nil && len(sp.witnesses) > 0
 	c.pacer.Queued(c.health.RecentRefutation(now), crash)
-	if crash && c.prefersZone() { // most packets stay in the zone, so a few would miss members elsewhere
+	// Send all repeats of a crash at once. Most packets stay in this node's zone, so the first few
+	// would miss members in other zones.
+	if crash && c.prefersZone() {
 		c.pacer.ExpediteRepeats()
 	}
 	c.wakeGossip(now)
@@ -88,14 +91,14 @@ func (c *Core) queue(now time.Time, n update, headStart int) {
 	}
 }
 
-// push is queue without a round.
+// push adds an update to the gossip queue, but unlike queue does not schedule its sending.
 func (c *Core) push(now time.Time, n update, headStart int) {
 	c.endLoadIfOver(now)
 	n.Class = c.classOf(&n)
 	if c.pacer.Loaded() {
 		headStart = max(headStart, c.headStartUnderLoad(now, n.Class))
 	}
-	// Encode the message to learn its length, which decides about its place in the queue.
+	// Encode the message to learn its length, which affects its position in the queue.
 	from := len(c.fx.Buf)
 	c.fx.Buf = appendUpdate(c.fx.Buf, &n)
 	size := len(c.fx.Buf) - from
@@ -107,33 +110,37 @@ func (c *Core) queueAlive(now time.Time, m *member) {
 	c.queueUrgent(now, update{Kind: wire.TypeAlive, About: m, Incarnation: m.Incarnation()}, 0)
 }
 
-// queueMetaChange queues the message that m, which was alive, has new metadata.
+// queueMetaChange queues the new metadata of m, which was alive before the change.
 func (c *Core) queueMetaChange(now time.Time, m *member) {
 	c.countChange(now)
 	c.queueUrgent(now, update{Kind: wire.TypeAlive, Class: gossip.MetaChange, About: m, Incarnation: m.Incarnation()}, 0)
 }
 
-// queueUnknown queues the update about m, whose name was not in the table. Above ManyMembers, gossip cannot
-// send each newcomer of a mass start as often as other updates. So there a newcomer counts as a change: see countChange.
-// And a node that joins gossips none of the table, because that would take minutes. Comparisons bring what a member misses.
+// queueUnknown queues the join of m, whose name was not in the member list.
+//
+// When more than ManyMembers start together, gossip cannot send each join as often as other
+// updates. So in such a cluster, joins count towards heavy churn. And a node that joins it does not
+// gossip the member list that it receives, which would take minutes. Push/pulls bring what members
+// miss.
 func (c *Core) queueUnknown(now time.Time, m *member) {
 	if c.merge.running && c.merge.origin.silent {
 		return
 	}
 	switch {
-	case !m.Record().ReadsShort(): // v0.7.0 does not compare
+	case !m.Record().ReadsShort(): // hashicorp/memberlist runs no extra push/pulls
 	case c.table.Live() > swim.ManyMembers:
 		c.countChange(now)
 	case c.table.Live() == swim.FewMembers+1:
-		c.planSooner(now) // the comparisons that follow a join were not possible in the small table
+		c.planSooner(now) // the list is now large enough for extra push/pulls after a join
 	}
 	c.queueNewMember(now, m, gossip.Join, true)
 }
 
-// queueNewMember queues the message that m is new. When hundreds of members join, this is
-// most of what is sent, so it is sent a little less often than other updates. A member that
-// misses it learns of m from a push/pull, and newcomers begin one soon. unknown says that m's name
-// was not in the table. class is Join, or Accusation if the update may refute a verdict.
+// queueNewMember queues the message that m has joined or returned. When hundreds of members join,
+// these messages are most of the gossip, so they are sent a little less often than other updates. A
+// member that misses one learns of m from a push/pull, and new members begin one soon. unknown says
+// that m's name was not in the list. class is Join, or the most urgent class if the update may
+// refute a dead message.
 func (c *Core) queueNewMember(now time.Time, m *member, class table.Class, unknown bool) {
 	n := update{Kind: wire.TypeAlive, Class: class, About: m, Incarnation: m.Incarnation(), ForNewMember: unknown && c.p.Identity.On}
 	headStart := min(2, c.pacer.TransmitLimit()/newMemberSaving)
@@ -144,22 +151,22 @@ func (c *Core) queueNewMember(now time.Time, m *member, class table.Class, unkno
 	c.queue(now, n, headStart)
 }
 
-// An update about a newcomer starts as if it had been sent limit/newMemberSaving times, 2 at
-// most, where limit is the transmit limit. After a join storm all members know each other
-// as soon as without this saving. With limit/3 it takes a second longer.
+// newMemberSaving sets how much less often a join is gossiped than other updates. One in
+// newMemberSaving transmissions is left out, but at most two. That does not slow down a mass join;
+// leaving out one in three would delay it by a second.
 const newMemberSaving = 7
 
 func suspectUpdate(m *member, a suspectMsg) update {
 	return update{Kind: wire.TypeSuspect, About: m, Incarnation: a.incarnation, From: backport.New(a.from), Witness: a.witness}
 }
 
-// queueConfirmation queues another member's confirmation of m's suspicion. It is sent
-// half as often as the first accusation. That one reaches all members, and makes m send a
-// refutation to all. A member that misses the confirmation still hears from others that m
-// is dead. If the previous accusation is still queued, the confirmation takes its place,
-// and starts with its number of transmissions if that is lower.
+// queueConfirmation queues a further member's suspect message about m. It is sent only half as
+// often as the first one, which already reaches all members and makes m refute. A member that
+// misses it still gets the dead message. If it replaces a queued suspect message that has more
+// transmissions left, it is sent that often instead.
 //
-// A further witness gets no quick rounds. It has told the other witnesses directly, and their verdict is about to follow.
+// If a second member reports a crash of m, gossip is not sped up. That member has told the other
+// reporters directly, and their dead message is about to follow.
 func (c *Core) queueConfirmation(now time.Time, m *member, a suspectMsg) {
 	headStart := 0
 	if c.p.Has(swim.MechQuietConfirm) {
@@ -176,8 +183,9 @@ func (c *Core) queueConfirmation(now time.Time, m *member, a suspectMsg) {
 	c.queueUrgent(now, suspectUpdate(m, a), headStart)
 }
 
-// markWitness queues the accusation of m again as an update about a crash, if from is its accuser. The first
-// copy may have come through v0.7.0, which drops the witness flag.
+// markWitness upgrades the queued suspect message about m to a crash report, if its author is from,
+// and queues it again. The first copy may have come through hashicorp/memberlist, which drops the
+// Witness flag that marks a crash report.
 func (c *Core) markWitness(now time.Time, m *member, from string) {
 	e := m.Update
 	if e == nil || e.Value.Kind != wire.TypeSuspect || *e.Value.From != from {
@@ -187,7 +195,7 @@ func (c *Core) markWitness(now time.Time, m *member, from string) {
 	if len(detailsOf(m).suspicion.witnesses) == 1 {
 		c.queue(now, e.Value, e.Transmits())
 	} else {
-		c.push(now, e.Value, e.Transmits()) // see queueConfirmation
+		c.push(now, e.Value, e.Transmits()) // only the first crash report speeds up gossip
 	}
 }
 
@@ -201,9 +209,10 @@ func deadUpdate(m *member, from string) update {
 	return update{Kind: wire.TypeDead, Class: gossip.Death, About: m, Incarnation: m.Incarnation(), From: &from, Witness: witness}
 }
 
-// takeUpdates appends to fx.Msgs the messages for the last datagram, and returns how many of its room
-// bytes they take. An update that has now been sent limit times leaves the queue, and its ticket
-// completes. For empty see transmit.Queue.Next. Under load takeUpdates takes only accusations.
+// takeUpdates adds queued updates to the datagram being built, up to room bytes, and returns the
+// bytes used. An update that has now been sent limit times leaves the queue. empty means that the
+// datagram has no other message, and so may take an oversize one. During heavy churn, only the most
+// urgent class of updates is taken.
 func (c *Core) takeUpdates(room, limit int, empty bool) (used int) {
 	queue := c.gossip.Of(gossip.Suspicion)
 	chosen, _ := queue.Next(wire.CompoundPartLen, room, empty)
@@ -220,7 +229,8 @@ func (c *Core) takeUpdates(room, limit int, empty bool) (used int) {
 	return used
 }
 
-// removeUpdates removes the updates from the class first on that have been sent this often, and reports whether there were any.
+// removeUpdates drops queued updates whose transmit count has reached sent. It covers the class
+// first and all less urgent classes, and reports whether it has dropped any.
 func (c *Core) removeUpdates(first table.Class, sent int) (some bool) {
 	for class := first; class <= gossip.MetaChange; class++ {
 		for _, e := range c.gossip.Of(class).RemoveSent(sent) {
@@ -231,7 +241,7 @@ func (c *Core) removeUpdates(first table.Class, sent int) (some bool) {
 	return some
 }
 
-// dropUpdate removes the update about m.
+// dropUpdate removes the queued update about m, if there is one.
 func (c *Core) dropUpdate(m *member) {
 	if e := m.Update; e != nil {
 		c.gossip.Of(e.Value.Class).Remove(e)
@@ -239,11 +249,11 @@ func (c *Core) dropUpdate(m *member) {
 	}
 }
 
-// freeUpdate follows the removal of e from the queue.
+// freeUpdate releases e after it has been removed from the queue.
 func (c *Core) freeUpdate(e *transmit.Entry[update]) {
 	e.Value.About.Update = nil
 	c.gossip.Free(c.fx, e)
 }
 
-// update is a statement about a member that waits to be gossiped.
+// update is a message about a member that is queued for gossip.
 type update = table.Update

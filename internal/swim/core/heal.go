@@ -7,9 +7,12 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// This file sends the pings and opens the streams that package heal asks for.
+// This file reconnects to lost members and seeds, so that a cluster merges again after a partition.
+// A lost member is a failed one that may come back. Package heal decides whom to try and when; this
+// file sends the pings and starts the push/pulls.
 
-// LostMembers returns the failed members that this node looks for, the oldest loss first.
+// LostMembers returns the failed members to which this node tries to reconnect, in the order in
+// which they failed.
 func (c *Core) LostMembers() (nodes []*swim.Node) {
 	for _, n := range c.heal.Members() {
 		if n.State != swim.Left && c.Member(n.Name).Gone() {
@@ -27,10 +30,11 @@ func (c *Core) LostNames() (names []string) {
 	return names
 }
 
-// ClusterIDs returns the ids by which a lost member can tell that this node belongs to its cluster.
+// ClusterIDs returns the ids by which a member can tell, after a partition, that this node belongs
+// to its cluster.
 func (c *Core) ClusterIDs() swim.ClusterIDs { return c.reconcile.ClusterIDs() }
 
-// setHealTimer sets the timer for the next step of the search.
+// setHealTimer sets the timer for the next attempt to reconnect.
 func (c *Core) setHealTimer(now time.Time) {
 	t := &c.rounds[roundHeal]
 	if due := c.heal.Next(); due.IsZero() {
@@ -40,7 +44,7 @@ func (c *Core) setHealTimer(now time.Time) {
 	}
 }
 
-// startReconnect begins to look for a member that was declared dead.
+// startReconnect begins the attempts to reconnect to m, which is gone.
 func (c *Core) startReconnect(now time.Time, m *member) {
 	if c.p.HealInterval > 0 {
 		c.heal.Lost(now, m, c.reconcile.ClusterIDs())
@@ -48,14 +52,16 @@ func (c *Core) startReconnect(now time.Time, m *member) {
 	}
 }
 
-// MarkForgotten notes that the program does not expect a dead member back. The table keeps it for a while all the same.
+// MarkForgotten records that the program does not expect a dead member back. The member stays in
+// the list as long as any other dead one.
 func (c *Core) MarkForgotten(name string) {
 	if m := c.table.Named(name); m != nil && m.State() == swim.Dead {
 		editHistory(m).forgotten = true
 	}
 }
 
-// healRound does what is due of the search.
+// healRound makes the attempts to reconnect that are due. It pings one failed member, and starts
+// push/pulls with seeds and with failed members that have answered.
 func (c *Core) healRound(now time.Time) {
 	if c.heal.PingIsDue(now) {
 		c.pingLost(now)
@@ -66,10 +72,11 @@ func (c *Core) healRound(now time.Time) {
 	c.setHealTimer(now)
 }
 
-// pingLost pings one lost member.
+// pingLost pings one failed member, to see whether it is back.
 func (c *Core) pingLost(now time.Time) {
 	for _, n := range c.heal.Members() {
-		// At another address, where it may be invented: see alive.
+		// Stop reconnecting to members that are alive again. The news of a return could be forged,
+		// so wait until the member's address is known to be real.
 		if m := c.table.Named(n.Name); m != nil && m.State() == swim.Alive && c.isVerified(now, m) {
 			c.heal.Found(n.Name)
 		}
@@ -81,7 +88,8 @@ func (c *Core) pingLost(now time.Time) {
 	c.setHealTimer(now)
 }
 
-// healThrough reports whether this node is joining again through a lost member on that host.
+// healThrough reports whether a push/pull to reconnect to a failed member on that host is in
+// progress.
 func (all dials) healThrough(host netip.Addr) bool {
 	for _, d := range all {
 		if d.kind == swim.DialHeal && d.to.Addr.Addr() == host {
@@ -91,15 +99,15 @@ func (all dials) healThrough(host netip.Addr) bool {
 	return false
 }
 
-// PostponeSeed follows the answer to a read of a table. It reports whether that dial is for a seed, and must end because
-// other nodes join the seed first.
+// PostponeSeed reports whether to abandon a push/pull with a seed, because other nodes should join
+// that seed first. It is called once the seed's member list has been read.
 func (c *Core) PostponeSeed(now time.Time, id swim.DialID) bool {
 	d := c.dials[id]
 	return d != nil && d.kind == swim.DialSeed && c.heal.PostponeSeed(now, d.began, d.to.Host)
 }
 
-// Recognize decides whether the shell exchanges tables with the node whose table a dial has read. With Peek, that
-// node must belong to this node's cluster.
+// Recognize reports whether to go on with a push/pull, once the other node's member list has been
+// read. If the dial has Peek set, that node must belong to this node's cluster.
 func (c *Core) Recognize(now time.Time, id swim.DialID, s *swim.PeerInfo) bool {
 	d, known := c.dials[id]
 	if !known || c.leaving {
@@ -115,9 +123,9 @@ func (c *Core) Recognize(now time.Time, id swim.DialID, s *swim.PeerInfo) bool {
 	return ours
 }
 
-// lostMemberReached follows a push/pull with a lost member. Both sides have by now refuted
-// what the other one said about them. This node also tells the member directly that it is
-// alive, because the member may not be in the table yet, and then gets no gossip.
+// lostMemberReached is called after a push/pull with a member that had failed. By now each side has
+// refuted its own death. This node also sends its alive message directly, because the member gets
+// no gossip until it is back in the list.
 func (c *Core) lostMemberReached(now time.Time, to swim.Endpoint) {
 	if c.self == nil || c.leaving {
 		return
@@ -130,8 +138,8 @@ func (c *Core) lostMemberReached(now time.Time, to swim.Endpoint) {
 	}
 }
 
-// traceFound reports the members that were found by a push/pull with a lost member or a seed.
-// They have become alive since it began. The lost member itself may still have to refute.
+// traceFound logs the members that have become alive since a push/pull to reconnect began. It
+// includes the failed member that was dialed, even if that member has not refuted yet.
 func (c *Core) traceFound(now, began time.Time, through swim.Endpoint) {
 	var found swim.NameList
 	if c.heal.Unreached(through.Name) {
@@ -150,20 +158,23 @@ func (c *Core) traceFound(now, began time.Time, through swim.Endpoint) {
 // Alone reports whether no other member is alive or suspect.
 func (c *Core) Alone() bool { return c.table.Alone(c.self) }
 
-// rejoinIfListIsStale follows a failed probe: the table that a seed has sent may have been out of date.
+// rejoinIfListIsStale is called after a failed probe. It may join the seeds again, because the member list
+// that a seed has sent may have been out of date.
 func (c *Core) rejoinIfListIsStale(now time.Time) {
 	for !c.health.Overloaded() && c.heal.RenewTable(now, c.health.Failures()) {
 		c.setHealTimer(now)
 	}
 }
 
-// RememberSeeds takes the addresses that a call of Join was given.
+// RememberSeeds stores the addresses from a call of Join, so that this node can join them again
+// later.
 func (c *Core) RememberSeeds(now time.Time, seeds []swim.Seed) {
 	c.heal.RememberSeeds(now, seeds)
 	c.setHealTimer(now)
 }
 
-// Search is what the shell may use of heal.Search. None of these methods has an effect for the core to carry out.
+// Search has the methods of heal.Search that are safe to call from outside the core, because the
+// core need not react to them.
 type Search interface {
 	SeedReached(arg string, at netip.AddrPort, name string)
 	SeedIsMember(arg string, at netip.AddrPort, name string)
@@ -176,8 +187,10 @@ type Search interface {
 	Left(now time.Time) []string
 	GoneAt(name string) time.Time
 	Forget(name string) bool
-	Found(name string) bool // leaves the seeds alone, because they are tried also when their members have left
+	// Found stops reconnecting to a member. Its address is still tried if it is a seed.
+	Found(name string) bool
 }
 
-// Search returns the search for lost members and seeds. It is guarded like the core.
+// Search returns the state of reconnecting to lost members and seeds. The caller must hold the same
+// lock as for the core.
 func (c *Core) Search() Search { return &c.heal }

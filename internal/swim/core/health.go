@@ -7,10 +7,31 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// This file acts on what package health decides.
+// This file keeps a node from blaming other members for its own faults. Package health detects
+// three conditions, and this file acts on them.
+//
+// Isolated: a probe has failed, and during it no message arrived from anybody, not even a nack from
+// the peers that were asked for indirect pings. If only the target had failed, those peers would
+// have replied. So either this node is cut off or all others are gone, and it cannot tell which.
+// Until the isolation timeout expires, it declares nobody dead:
+//
+//   - A failed probe starts no suspicion (probe.endUnacked).
+//   - Suspicions that are already running do not expire (suspicionTimer.onTimer).
+//   - Crash checks end without a result (crashCheck.onTimer).
+//
+// The exception is a member whose name another address claims. Any received message ends the
+// isolation. When the isolation timeout expires, the node assumes that the others are really gone,
+// and suspects them as its probes fail. These suspicions count from the start of the isolation.
+//
+// Doubtful: messages arrive, but many probes in a row fail, or several suspects in a row refute.
+// The node then distrusts its own probes, and sends few suspect messages.
+//
+// Paused: a timer fired much too late, so the process was not running, and acks may be waiting
+// unread. After a pause, and after an isolation, probes start again and suspicions are extended.
 
-// observeReception notes that a message has arrived. If this node was deaf, it gives the
-// other members the lost time back.
+// observeReception records that a message has arrived. If this node was isolated (received nothing)
+// until now, it extends the deadlines of probes and suspicions, because it may have missed acks and
+// refutations.
 func (c *Core) observeReception(now time.Time) {
 	outOfTouch := c.checkContact(now)
 	if lost, wasIsolated := c.health.Received(now); wasIsolated {
@@ -18,14 +39,14 @@ func (c *Core) observeReception(now time.Time) {
 		c.extendDeadlines(now, lost)
 	}
 	if outOfTouch {
-		c.checkContact(now) // this message may have ended that
+		c.checkContact(now) // this message may have restored contact
 	}
 }
 
-// checkIsolation handles the failure of p. It returns true if this node must not accuse the
-// target, because it is deaf itself: helpers were asked, but since p began no node has
-// sent anything, not even a nack. (Lifeguard, section IV-A, only makes the next probe
-// longer.) A deaf node also refutes: see refutePreemptively.
+// checkIsolation reports whether the failed probe p must start no suspicion, because this node may
+// be cut off itself. That is assumed if it asked peers for indirect pings, but has received no
+// message at all since p began. The assumption ends with the isolation timeout. (Lifeguard, section
+// IV-A, only makes the next probe longer.)
 func (c *Core) checkIsolation(now time.Time, p *probe) bool {
 	if len(p.indirectPeers) == 0 {
 		return false
@@ -38,9 +59,10 @@ func (c *Core) checkIsolation(now time.Time, p *probe) bool {
 	return isolated && c.health.WithinIsolationTimeout(now)
 }
 
-// refutePreemptively refutes accusations that this node cannot hear. A deaf node does not learn that
-// it is suspected, but its own packets may still arrive. So a short fault in one
-// direction does not make it dead. Each round of probes calls refutePreemptively, because failed probes end seconds apart.
+// refutePreemptively raises and announces the incarnation of a node that receives nothing. Such a
+// node cannot learn that it is suspected, but its own packets may still arrive. Refuting anyway
+// keeps it a member through a short one-way fault. Each probe round calls this function, because
+// waiting for the next failed probe would take seconds.
 func (c *Core) refutePreemptively(now time.Time) {
 	if c.self == nil || c.leaving || !c.health.PreemptiveRefuteDue(now, c.own.announced) {
 		return
@@ -49,15 +71,15 @@ func (c *Core) refutePreemptively(now time.Time) {
 		return
 	}
 	c.announce(now)
-	if c.health.IsolationTimedOut(now) { // so it no longer gossips
+	if c.health.IsolationTimedOut(now) { // gossip has stopped, so send directly
 		for _, m := range c.choose(c.p.GossipNodes, func(m *member) bool { return m != c.self && !detailsOf(m).unverified }) {
 			c.sendOwnAlive(m)
 		}
 	}
 }
 
-// withhold decides whether this node accuses m, which has failed a probe. It returns true
-// if this node is in doubt and must not accuse m.
+// withhold reports whether this node must not suspect m, although m has failed a probe. A node that
+// distrusts its own probes (Doubtful) may raise only a few suspicions.
 func (c *Core) withhold(now time.Time, m *member) bool {
 	doubtful, begins := c.health.UpdateDoubtful(now)
 	if begins {
@@ -66,7 +88,8 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 	if !doubtful {
 		return false
 	}
-	// If m is accused already, this must not use up the next accusation.
+	// If this node already suspects m, repeating that does not count against its limit of
+	// suspicions.
 	sp := detailsOf(m).suspicion
 	suspectedAlready := sp != nil && sp.suspectedBy(c.p.Name)
 	if suspectedAlready || c.health.AllowSuspicion(now) {
@@ -77,10 +100,13 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 	return true
 }
 
-// suspicionEnded notes how the suspicion of m has ended, if there is one.
+// suspicionEnded tells package health whether the suspect m has died or refuted. If this node's own
+// suspects keep refuting, it starts to distrust its probes.
 func (c *Core) suspicionEnded(now time.Time, m *member, died bool) {
 	sp := detailsOf(m).suspicion
-	if sp != nil && !died && len(sp.witnesses) == 0 { // with witnesses it is a restart
+	// If m's crash was reported, a refutation means that m has restarted, not that the suspicion
+	// was false.
+	if sp != nil && !died && len(sp.witnesses) == 0 {
 		c.recheckRoundTrip(now, m, sp)
 		c.health.AnySuspicionRefuted(now)
 	}
@@ -89,19 +115,20 @@ func (c *Core) suspicionEnded(now time.Time, m *member, died bool) {
 	case died:
 		c.health.OwnSuspicionUpheld()
 	case slices.Contains(sp.witnesses, c.p.Name):
-		// This node saw the process end, so the refutation is probably that of a new one.
+		// This node saw the crash, so the refutation probably comes from a new process.
 	case !sp.ownProbe:
-		// The accusation may have been forged in the name of this node.
+		// No probe of this node failed, so the suspect message may have been forged in its name.
 	default:
 		c.health.OwnSuspicionRefuted(now, m)
 	}
 }
 
-// Doubtful reports whether this node keeps accusations to itself.
+// Doubtful reports whether this node distrusts its own probes, and so withholds most suspect
+// messages.
 func (c *Core) Doubtful(now time.Time) bool { return c.health.Doubtful(now) }
 
-// checkPause notices that this process was not running when its earliest deadline came,
-// and gives the other members that time back.
+// checkPause detects that this process was not running when its earliest timer was due. It then
+// worsens the health score and extends the deadlines of probes and suspicions.
 func (c *Core) checkPause(now time.Time) {
 	due := c.timers.Next()
 	late := now.Sub(due)
@@ -116,22 +143,23 @@ func (c *Core) checkPause(now time.Time) {
 	c.health.Paused(late)
 	c.restartCrashChecks(now)
 	c.extendDeadlines(now, late)
-	// The next round waits for the probe that has begun anew. Otherwise each round would add one to
-	// the probes that a starved process begins again and again.
+	// Make the next probe round wait for the restarted probe. Otherwise each round would add one
+	// more probe to those that a CPU-starved process keeps restarting.
 	if p := c.roundsProbe; p != nil && detailsOf(p.member).probe != nil {
 		c.roundsProbe = detailsOf(p.member).probe
 	}
-	// In the time of one probe and one suspicion, the others may have declared this node
-	// dead. A push/pull shows it, and lets this node refute. No repair would, because this node
-	// counts as overloaded: see TestUpdatesArriveBesideMembersWithoutChecksums.
+	// After a pause longer than a probe plus a suspicion timeout, the others may have declared this
+	// node dead. Start a push/pull to find out and refute. The usual repair of differing lists
+	// would not start, because the pause makes this node count as overloaded
+	// (TestUpdatesArriveBesideMembersWithoutChecksums).
 	if late > c.p.ProbeInterval+c.p.ShortestSuspicion(c.table.Len()) && c.rounds[roundPushPull].Scheduled() {
 		c.pushPullAt(now, now)
 	}
 }
 
-// catchUp ends the waits that an overload has made long, if it has just ended. A final probe with a
-// long timeout begins anew, so that the member gets a ping and a stream from a node that can read
-// the answer.
+// catchUp shortens the waits that an overload has made long, if the overload has just ended. A
+// suspect whose last ping (finalProbe) has a long timeout is pinged again, now that this node can
+// read the answer.
 func (c *Core) catchUp(now time.Time) {
 	recovered := c.health.TakeRecovery()
 	if !recovered {
@@ -154,9 +182,9 @@ func (c *Core) catchUp(now time.Time) {
 	}
 }
 
-// extendDeadlines makes up for the time lost, in which this node did not run or received nothing. That time must not
-// count against other members. So probes in flight begin anew, and suspicions are put off, because refutations
-// may still arrive.
+// extendDeadlines is called after this node was paused or received nothing for the duration lost.
+// It may have missed acks and refutations. So it restarts running probes, and gives members more
+// time to refute suspicions and leave messages.
 func (c *Core) extendDeadlines(now time.Time, lost time.Duration) {
 	c.loss.Distrust()
 	for _, m := range c.table.All() {
@@ -179,10 +207,12 @@ func (c *Core) extendDeadlines(now time.Time, lost time.Duration) {
 		switch sp := r.suspicion; {
 		case sp == nil:
 		case sp.finalProbe != nil:
-			sp.finalProbe.streamAt = time.Time{} // or a verdict would take the time away again
+			// Mark the TCP ping as no longer delayed. Otherwise, when a dead message arrives,
+			// startFinalProbe would reset the timer and undo the extension.
+			sp.finalProbe.streamAt = time.Time{}
 			c.timers.Set(now, &sp.timer, sp.extend(now, sp.timer.At(), lost))
 		default:
-			// Confirmations can still shorten the suspicion, but not below the time that is given back.
+			// Confirmations can still shorten the suspicion, but must not take the extension away.
 			notBefore := now.Add(min(lost, sp.min))
 			if end := sp.extend(now, sp.deadline(), lost); end.Before(notBefore) {
 				notBefore = end

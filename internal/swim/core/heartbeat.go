@@ -7,12 +7,12 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/watch"
 )
 
-// heartbeat pings a watched member. It begins with the first watch of that member, and sends one
-// UDP ping in each interval unless the member is gone. Package watch judges the acks. The heartbeat
-// ends with the last watch.
+// heartbeat pings a member that the program watches (Core.Watch), once per interval over UDP,
+// unless the member is dead or has left. All watches of a member share one heartbeat. Package watch
+// evaluates the acks.
 type heartbeat struct{ *watch.Heartbeat[timerHandler] }
 
-// Watch begins to watch another member that is alive or suspect. The watch is up at first.
+// Watch begins to watch another member that is alive or suspect. The watch starts in the state up.
 func (c *Core) Watch(now time.Time, name string, p swim.WatchParams) (swim.Watch, error) {
 	m := c.table.Named(name)
 	if m == nil || m == c.self || m.Gone() {
@@ -41,7 +41,8 @@ func (c *Core) Unwatch(watched swim.Watch) {
 	}
 }
 
-// onTimer sends the ping and takes overdue watches down, and sets the timer.
+// onTimer sends a ping if one is due, marks the watches with overdue acks as down, and sets the
+// timer again.
 func (h heartbeat) onTimer(c *Core, now time.Time) {
 	if h.PingIsDue(now, c.verifiedMembers(now)) {
 		h.send(c, now)
@@ -71,7 +72,7 @@ func (h heartbeat) forgetPings(c *Core, n int) {
 	h.Forget(n)
 }
 
-// watchedGone takes the watches of m down, because m is dead or has left.
+// watchedGone marks the watches of m as down, because m is dead or has left.
 func (c *Core) watchedGone(now time.Time, m *member) {
 	if beat := c.heartbeats[m.Name()]; beat != nil {
 		h := heartbeat{beat}
@@ -80,7 +81,8 @@ func (c *Core) watchedGone(now time.Time, m *member) {
 	}
 }
 
-// watchProbers is how many nodes probe a silent member, on average, if all watch it.
+// watchProbers is how many nodes, on average, probe a member that misses its heartbeats, if all
+// nodes watch it.
 const watchProbers = 8
 
 // maybeProbe probes a silent member, at most once in a ProbeInterval. In a large cluster only some

@@ -9,25 +9,27 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// With Params.Identity, members have keys of their own, and only the holder of a member's key can change
-// its record. This file decides which records count. record_query.go asks a member when a record
-// is in doubt, and identity_signing.go has this node's own record.
+// With Params.Identity, members have keys of their own, and only the holder of a member's key can
+// change its record. This keeps a malicious member from changing or taking over another member.
+// This file decides which records to accept. record_query.go asks a member when a record cannot be
+// verified, and identity_signing.go signs this node's own record.
 //
-// The core has no cryptography. The shell checks each signature and certificate before a step, and passes
-// on only those that are right. So each signature that the core sees fits the key in the same message.
+// The core does no cryptography. The shell checks each signature and certificate before a step, and
+// passes on only the valid ones. So each signature that the core sees matches the key in the same
+// message.
 //
-// A malicious member can hide a crash by forging acks to indirect pings. Among up to IndirectChecks
-// + 2 members that lasts as long as the attack, unless the connections for crash detection close,
-// and the member cannot return at another address with its key. A replayed record of a forgotten
-// member lists it until it fails again or a new process claims the name, and flap damping counts
-// these failures.
+// Some attacks remain. A malicious member can hide a crash by forging acks to indirect pings. In a
+// cluster of up to IndirectChecks+2 members, that lasts as long as the attack, unless the
+// connections for crash detection close; and the crashed member cannot return at another address
+// with its key. A replayed record of a forgotten member lists that member until it fails again or a
+// new process claims the name, and flap damping counts these failures.
 //
 // Without Require, a member that has no certificate can be removed if its clock is over 29 s ahead.
 // If a member restarts with a clock behind its last start, replayed records and leave messages of
-// its former process count until it refutes them. A member whose UDP is blocked cannot show a new
-// key at its old address, unless the new certificate lasts longer.
+// its former process are accepted until it refutes them. A member whose UDP is blocked cannot show
+// a new key at its old address, unless the new certificate lasts longer.
 
-// credential is a wire.Credential as this node rates it.
+// credential holds the parts of a wire.Credential that apply under this node's identity policy.
 type credential struct {
 	key     []byte // nil if there is none
 	started uint32
@@ -55,12 +57,13 @@ func (k credential) sameKey(other credential) bool {
 
 func (k credential) signedBy(key []byte) bool { return k.signed && bytes.Equal(k.key, key) }
 
-// keyed reports whether m is another member whose key this node knows.
+// keyed reports whether m is another member whose public key this node knows.
 func (c *Core) keyed(m *member) bool {
 	return m != c.self && c.credentialOf(extendedVersions(m)).key != nil
 }
 
-// KeyOf returns the key of a member, which may be gone, or nil. The caller must not modify it.
+// KeyOf returns the public key of the named member, even if that is gone, or nil. The caller must
+// not modify the key.
 func (c *Core) KeyOf(name string) []byte {
 	if m := c.table.Named(name); m != nil {
 		return c.credentialOf(extendedVersions(m)).key
@@ -68,7 +71,8 @@ func (c *Core) KeyOf(name string) []byte {
 	return nil
 }
 
-// Shown returns the credential of a member, or a zero one. The caller must not modify its bytes.
+// Shown returns the key and certificate that the named member has presented, or a zero Credential.
+// The caller must not modify its bytes.
 func (c *Core) Shown(name string) (shown wire.Credential) {
 	if m := c.table.Named(name); m != nil {
 		shown, _ = wire.CredentialOf(extendedVersions(m))
@@ -76,7 +80,8 @@ func (c *Core) Shown(name string) (shown wire.Credential) {
 	return shown
 }
 
-// FallsShort reports whether a member of the table lacks the key or the certificate that Require asks for.
+// FallsShort reports whether the named member, which must be in the list, lacks the key or the
+// certificate that Require demands.
 func (c *Core) FallsShort(name string) bool {
 	return c.p.Identity.On && c.credentialOf(extendedVersions(c.table.Named(name))).fallsShort(c.p.Identity)
 }
@@ -86,9 +91,9 @@ func (k credential) fallsShort(id swim.IdentityPolicy) bool {
 	return k.key == nil || lacksCertificate
 }
 
-// Compare tells the shell whether a signature is worth checking. known says that the record is about a member
-// in the table. old says that the signature would change nothing: the table has a signed record with the
-// same key and this incarnation or a higher one.
+// Compare tells the caller whether the signature of the alive message a is worth checking. known
+// says that its member is in the list. old says that the stored entry is signed with the same key,
+// and is at least as new.
 func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 	m := c.table.Find(a.Node)
 	if m == nil {
@@ -104,8 +109,8 @@ func (c *Core) Compare(a *wire.Alive) (known, old bool) {
 	return true, provenKey && !later
 }
 
-// Refusal returns why the credential in a record is not enough for a member. A key that this node knows
-// already is always enough, so a member stays when its certificate expires.
+// Refusal returns why the credential in a is not sufficient for membership. A key that this node
+// already knows is always sufficient, so a member stays when its certificate expires.
 func (c *Core) Refusal(now time.Time, a *wire.Alive) (why reason.Reason, refused bool) {
 	got := c.credentialOf(a.Vsn)
 	switch {
@@ -118,9 +123,9 @@ func (c *Core) Refusal(now time.Time, a *wire.Alive) (why reason.Reason, refused
 	return 0, false
 }
 
-// accepts reports whether Refusal has no objection to a record, and traces a refusal. It traces nothing if the
-// record only says that its member has a key. A dialer sends such records in a push/pull, and this node gets the
-// key in a push/pull that it begins itself.
+// accepts reports whether the key and certificate in a are sufficient for membership, and logs a
+// refusal. It logs nothing if a mentions a key without including it, as the dialing side of a
+// push/pull does. This node gets that key later, when it dials a push/pull itself.
 func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
 	why, refused := c.Refusal(now, a)
 	if refused && (!wire.HasIdentity(a.Vsn) || c.credentialOf(a.Vsn).key != nil) {
@@ -129,29 +134,30 @@ func (c *Core) accepts(now time.Time, a *wire.Alive) bool {
 	return !refused
 }
 
-// recordDiff says how a received record differs from the one that the table has of its member.
+// recordDiff compares a received alive message (record) with the stored one of the same member.
 type recordDiff struct {
-	have    credential // in the table
-	got     credential // in the received record
+	have    credential // from the stored record
+	got     credential // from the received record
 	sameKey bool       // both have a key, and it is the same
 	newer   bool       // the received incarnation is higher
-	moved   bool       // the received address is another one
+	moved   bool       // the received address differs
 }
 
-// signedByKnownKey reports whether the received record is signed with the key in the table.
+// signedByKnownKey reports whether the received record is signed with the stored key.
 func (d *recordDiff) signedByKnownKey() bool { return d.sameKey && d.got.signed }
 
-// provenKey reports whether the table has a signed record with the received key.
+// provenKey reports whether the stored record is signed with the key in the received record.
 func (d *recordDiff) provenKey() bool { return d.sameKey && d.have.signed }
 
-// isOld reports whether the table has a signed record that makes the received one needless.
+// isOld reports whether the stored record is signed and at least as new as the received one.
 func (d *recordDiff) isOld() bool {
 	restartedElsewhere := d.moved && d.got.signed && d.got.started > d.have.started
 	return d.provenKey() && !d.newer && !restartedElsewhere
 }
 
-// winsByCertificate reports whether the received record takes the name because its certificate
-// lasts longer. That works even against a thief who answers with the former key.
+// winsByCertificate reports whether the received alive message takes over the member's name because
+// its certificate expires later. So a new certificate displaces even an attacker who has stolen the
+// former key.
 func (d *recordDiff) winsByCertificate() bool {
 	lastsLonger := d.got.until > d.have.until
 	claimsKeyedName := d.moved && d.have.key != nil
@@ -159,8 +165,9 @@ func (d *recordDiff) winsByCertificate() bool {
 	return lastsLonger && !d.provenKey() && contests
 }
 
-// screen applies the rules for keys to a record of m, which is another member. moved says that the record has
-// another address than m. screen returns true if the caller must go on with the usual rules for an alive message.
+// screen checks the key and signature in an alive message about another member, m. moved says that
+// the message has a different address than m. screen returns true if the caller should go on to
+// handle the message as usual.
 func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool {
 	d := recordDiff{
 		have:  c.credentialOf(extendedVersions(m)),
@@ -184,8 +191,8 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 		}
 		return false
 	case c.isOfFormerProcess(m, a, &d):
-		// A liar may have driven the incarnation of a former process up, and recorded it. Or m's
-		// clock was set back.
+		// The message seems to be from an earlier process of m. It may be a replay, with an
+		// incarnation that an attacker has driven up, or m's clock may have been set back. Ask m.
 		if !moved && (d.newer || !d.have.signed) {
 			c.hearsay(now, m, a)
 		}
@@ -198,7 +205,8 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 		return c.screenKeyless(now, m, a)
 	}
 
-	// m has a key, and the record proves nothing. If it says something new, m itself is asked.
+	// m has a key, but the message is not signed with it or is not newer, so do not accept it. If
+	// it says something new, ask m directly.
 	otherKey := d.got.key != nil && !d.sameKey
 	differsFromUnsigned := !d.have.signed && !isAsIn(m, a)
 	if d.newer || otherKey || differsFromUnsigned {
@@ -207,8 +215,9 @@ func (c *Core) screen(now time.Time, m *member, a *wire.Alive, moved bool) bool 
 	return false
 }
 
-// isOfFormerProcess reports whether a record has m's key, but an earlier start than the latest one.
-// A record with the address of the name's former owner does not count, unless that owner has left.
+// isOfFormerProcess reports whether an alive message comes from before m's last restart: it has m's
+// key but an earlier start time. A message from the previous address of m's name is exempt, unless
+// the node there has left.
 func (c *Core) isOfFormerProcess(m *member, a *wire.Alive, d *recordDiff) bool {
 	if !d.sameKey || d.got.started >= c.latestStart(m, d.have) {
 		return false
@@ -217,8 +226,8 @@ func (c *Core) isOfFormerProcess(m *member, a *wire.Alive, d *recordDiff) bool {
 	return !d.moved || formerOwner == nil || formerOwner.left
 }
 
-// screenClaim is screen for a record from another address. Such a record is only a claim: the name
-// moves when m is gone.
+// screenClaim is the part of screen for an alive message with m's name and another address. Such a
+// message only asks for the name, which passes on when m is dead or has left.
 func (c *Core) screenClaim(now time.Time, m *member, a *wire.Alive, d *recordDiff) bool {
 	if d.got.until < d.have.until {
 		otherCertifiedKey := d.got.until > 0 && !d.sameKey
@@ -231,12 +240,14 @@ func (c *Core) screenClaim(now time.Time, m *member, a *wire.Alive, d *recordDif
 	return mayClaim && c.accepts(now, a)
 }
 
-// screenKeyless is screen for a record from m's address, if this node knows no key of m.
+// screenKeyless is the part of screen for an alive message with m's address, if this node knows no
+// key of m.
 func (c *Core) screenKeyless(now time.Time, m *member, a *wire.Alive) bool {
 	if m.Gone() {
 		return c.accepts(now, a)
 	}
-	// Only m itself can show its first key. Otherwise a liar could lock m out with a key of its own.
+	// Accept a first key only from m itself. Otherwise a malicious member could lock m out by
+	// announcing another key.
 	if wire.HasIdentity(a.Vsn) {
 		a.Vsn = wire.Credential{}.Into(a.Vsn)
 		c.queryRecord(now, m)
@@ -244,8 +255,9 @@ func (c *Core) screenKeyless(now time.Time, m *member, a *wire.Alive) bool {
 	return true
 }
 
-// latestStart returns the start of m's process, or that of a later one with m's key which claims m's name. So recordings
-// cannot refute for m while its successor waits.
+// latestStart returns the start time of m's newest known process. That may be a successor at
+// another address that has m's key and waits for m's name. Counting it keeps replayed messages from
+// refuting for the old process.
 func (c *Core) latestStart(m *member, have credential) uint32 {
 	if cl := c.claims.of(m); cl != nil {
 		if k := c.credentialOf(cl.alive.Vsn); k.signedBy(have.key) {
@@ -255,8 +267,9 @@ func (c *Core) latestStart(m *member, have credential) uint32 {
 	return knownStart(m, have)
 }
 
-// recordLaterStart handles a new process of m whose incarnation is not above that of the former one. From now on replays of
-// the former process do not count. An accusation makes the new one raise its incarnation.
+// recordLaterStart handles a restart of m that has not raised its incarnation. It stores the start
+// time, so that replayed messages of the former process are ignored. It also sends m a suspect
+// message, which makes m raise its incarnation.
 func (c *Core) recordLaterStart(m *member, started uint32) {
 	editHistory(m).laterStart = started
 	if !m.Gone() {
@@ -264,20 +277,23 @@ func (c *Core) recordLaterStart(m *member, started uint32) {
 	}
 }
 
-// knownStart returns the start of the newest process at m's address.
+// knownStart returns the start time of the newest known process at m's address.
 func knownStart(m *member, have credential) uint32 { return max(have.started, historyOf(m).laterStart) }
 
-// outlasts reports whether this node's certificate wins against the one in a record with its name.
+// outlasts reports whether this node's certificate expires later than the one in vsn, and so wins a
+// conflict over the name.
 func (c *Core) outlasts(vsn []byte) bool {
 	return c.p.Identity.Authority && c.signing.own.Until() > c.credentialOf(vsn).until
 }
 
-// isAsIn reports whether a record has the incarnation, metadata and versions that this node knows of m.
+// isAsIn reports whether a has the same incarnation, metadata and versions as the stored record of
+// m.
 func isAsIn(m *member, a *wire.Alive) bool {
 	return a.Incarnation == m.Incarnation() && bytes.Equal(a.Meta, m.Record().Meta) && bytes.HasPrefix(a.Vsn, m.Record().Vsn())
 }
 
-// observeKey is called before a record of m is stored. It reports a change of m's key, and forgets m's leave message.
+// observeKey is called before an alive message of m is stored. It logs a change of m's key, and
+// drops what the message outdates: m's leave signature and separately stored start time.
 func (c *Core) observeKey(m *member, vsn []byte) {
 	if have := c.credentialOf(extendedVersions(m)); have.key != nil && !have.sameKey(c.credentialOf(vsn)) && m.State() != swim.Left {
 		c.trace(swim.TraceEvent{Kind: swim.TraceNewKey, Node: m.Name()})
@@ -288,7 +304,8 @@ func (c *Core) observeKey(m *member, vsn []byte) {
 	}
 }
 
-// supersedes reports whether a record is newer than m's. Incarnations under different keys cannot be compared.
+// supersedes reports whether a is newer than m's stored record. Incarnations under different keys
+// cannot be compared, so a record with another key is treated as newer.
 func (c *Core) supersedes(a *wire.Alive, m *member) bool {
 	if a.Incarnation > m.Incarnation() {
 		return true
@@ -296,24 +313,29 @@ func (c *Core) supersedes(a *wire.Alive, m *member) bool {
 	return c.keyed(m) && !c.credentialOf(extendedVersions(m)).sameKey(c.credentialOf(a.Vsn))
 }
 
-// needsNoClock reports whether a record may have an incarnation beyond the limit. A liar can take a member to the limit of
-// the member's own clock, and nodes whose clocks are behind must still believe its refutations. The limit stays where
-// the name can pass to a member without a key, because that member could not refute.
+// needsNoClock reports whether a member with this credential may exceed the highest incarnation
+// that this node's clock allows. An attacker can drive a member up to the limit of its own clock,
+// and nodes with slower clocks must still accept its refutations. It is false if the name can pass
+// to a member without a key, which could not refute such a high incarnation.
 func (k credential) needsNoClock(id swim.IdentityPolicy) bool {
 	certified := k.until > 0
 	staysKeyed := k.key != nil && id.Require
 	return certified || staysKeyed
 }
 
-// A clock before earliestClock has not been set, and says nothing about members that count in seconds. It believes their records
-// up to unsetClockLead beyond its limit. This node's own incarnation keeps the limit, or correct clocks would refuse it later.
+// The highest incarnation that a node accepts grows with its clock. A clock before earliestClock
+// has not been set, so its limit is too low for members with keys, whose incarnations follow their
+// clocks. The node then accepts up to unsetClockLead more from them. Its own incarnation stays
+// within the limit, or nodes with correct clocks would refuse it later.
 const (
 	earliestClock  = 1_767_225_600 // 2026-01-01, before the first release
 	unsetClockLead = 1 << 31
 )
 
-// recordInRange is reachable for a record. It names a refused member with a key, because a wrong clock is the likely cause:
-// in earlier releases such a member starts at its Unix time, and its later processes continue from there.
+// recordInRange reports whether the incarnation in an alive message is within the limit that the
+// clock sets. If it refuses a member with a key, it logs the name, because a wrong clock is the
+// likely cause. In earlier releases such a member's incarnation starts at its Unix time, and
+// carries over restarts.
 func (c *Core) recordInRange(now time.Time, a *wire.Alive, room int64) bool {
 	if wire.HasIdentity(a.Vsn) && now.Unix() < earliestClock && string(a.Node) != c.p.Name {
 		room -= unsetClockLead
@@ -325,8 +347,8 @@ func (c *Core) recordInRange(now time.Time, a *wire.Alive, room int64) bool {
 	return c.incarnationInRange(now, a.Incarnation, room)
 }
 
-// suspectedIncarnation returns the incarnation at which an accusation of m counts. Accusations are not signed, so
-// they cannot raise the incarnation of a member with a key.
+// suspectedIncarnation returns the incarnation to which a suspect or dead message about m applies.
+// These messages are not signed, so they cannot raise the incarnation of a member with a key.
 func (c *Core) suspectedIncarnation(m *member, incarnation uint32) uint32 {
 	if c.keyed(m) {
 		return min(incarnation, m.Incarnation())
@@ -334,14 +356,16 @@ func (c *Core) suspectedIncarnation(m *member, incarnation uint32) uint32 {
 	return incarnation
 }
 
-// hasSigned reports whether the signature of a leave message is by m's key, and not from a former process.
+// hasSigned reports whether a leave message is signed with m's key, and is not from a former
+// process of m.
 func (c *Core) hasSigned(m *member, d *wire.Dead) bool {
 	have := c.credentialOf(extendedVersions(m))
 	got := d.Credential()
 	return bytes.Equal(got.Key, have.key) && got.Started >= knownStart(m, have)
 }
 
-// signedLeave makes m left at once.
+// signedLeave handles a leave message with m's valid signature. It marks m as left at once, without
+// asking m to confirm.
 func (c *Core) signedLeave(now time.Time, m *member, d *wire.Dead) {
 	if m.State() == swim.Left {
 		return
@@ -357,14 +381,15 @@ func (c *Core) signedLeave(now time.Time, m *member, d *wire.Dead) {
 	c.heal.Found(m.Name())
 }
 
-// Credentials returns the version bytes for each of the entries from EntriesToSend, or nil for a member without a key.
-// It replaces this node's entry by the one that was signed last.
+// Credentials returns the version bytes, which hold the key and certificate, for each entry from
+// EntriesToSend. They are nil for a member without a key. It also replaces this node's entry with
+// the last signed one.
 func (c *Core) Credentials(entries []swim.Entry) (versions [][]byte) {
 	versions = make([][]byte, len(entries))
 	for i, e := range entries {
 		m := c.table.Named(e.Node.Name)
 		if m == nil {
-			continue // a tombstone
+			continue // a tombstone: the member has been removed from the list
 		}
 		if c.credentialOf(extendedVersions(m)).key != nil {
 			versions[i] = extendedVersions(m)

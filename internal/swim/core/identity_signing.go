@@ -9,33 +9,35 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node with a key signs each of its records, and its leave message. The signer is the program's code, and may be slow.
-// So the core changes its record at once, but goes on sending the last signed one until the signature is there:
+// A node with a key signs each of its records, and its leave message. The signer is the program's
+// code, and may be slow. So the core changes its record at once, but keeps sending the last signed
+// record until the new signature is ready:
 //
 //	refute, UpdateMeta, Leave ► Effects.Sign ► the shell: Unsigned, sign, Signed ► gossip
 
-// signed holds the signed data of a member that its version bytes have no room for.
+// signed holds a member's signed data, other than the key and signature in its alive message.
 type signed struct {
-	entry    swim.Entry // for this node only: the record that the version bytes sign
+	entry    swim.Entry // for this node only: its last signed record
 	leaveSig []byte     // the Sig of the leave message, or nil
 }
 
-// signedOf returns nil for most members.
+// signedOf returns m's signed data, which is nil for most members.
 func signedOf(m *member) *signed { return historyOf(m).signed }
 
-// signing is what waits for this node's next signature.
+// signing holds this node's credential, and everything that waits for its next signature.
 type signing struct {
 	own         wire.Credential // without a signature
-	first       *Statement      // from Introduce until Start
+	first       *Statement      // the first record; set from Introduce until Start
 	leaveQueued bool            // Leave has queued a leave message
-	ticket      swim.Ticket     // of UpdateMeta or Leave
-	waiting     []swim.Endpoint // these nodes get the signed record directly
+	ticket      swim.Ticket     // the ticket of a waiting UpdateMeta or Leave
+	waiting     []swim.Endpoint // nodes to send the message to once it is signed
 }
 
-// maxWaiting is above the number of members that watch one suspect.
+// maxWaiting limits how many nodes are sent this node's alive message directly once it is signed.
+// It exceeds the number of members that check one suspect.
 const maxWaiting = 16
 
-// Statement is something that this node has to sign.
+// Statement is an alive or leave message that this node has to sign.
 type Statement struct {
 	entry     swim.Entry
 	own       wire.Credential
@@ -62,14 +64,16 @@ func (s *Statement) versions() []byte {
 	return s.shown().Into(s.entry.Node.Versions(new(swim.Versions)))
 }
 
-// incarnationCycle is the number of seconds after which first incarnations repeat: 24 days. It is below maxJump, so every
-// node believes a first incarnation, whatever the two clocks show.
+// incarnationCycle is the number of seconds after which first incarnations repeat: 24 days. It is
+// below maxJump, so every node accepts a first incarnation, however wrong the clocks are.
 const incarnationCycle = maxJump / 2
 
-// Introduce gives this node its key and certificate, and returns its first record. The shell must sign that before Start.
+// Introduce gives this node its key and certificate, and returns its first alive message. The
+// caller must sign that before Start.
 //
-// The first incarnation follows the clock, so that it differs from the last one of the former process. With an equal one, members
-// would keep the former start and certificate. If it is lower, this node refutes. Started, not the incarnation, exposes replays.
+// The first incarnation follows the clock, so that it differs from the last one before a restart.
+// If they were equal, members would keep the old start time and certificate. A lower one is
+// harmless: this node refutes, and replays are detected by the start time.
 func (c *Core) Introduce(now time.Time, self *swim.Node, own wire.Credential) *Statement {
 	r := swim.Record{Node: *self, Flags: c.p.Flags()}
 	own.Started = uint32(max(1, now.Unix()))
@@ -78,7 +82,7 @@ func (c *Core) Introduce(now time.Time, self *swim.Node, own wire.Credential) *S
 	return c.signing.first
 }
 
-// Unsigned returns what waits for a signature, or nil.
+// Unsigned returns the statement that waits for a signature, or nil.
 func (c *Core) Unsigned() *Statement {
 	if !c.awaitsSignature() {
 		return nil
@@ -96,8 +100,9 @@ func (c *Core) awaitsSignature() bool {
 	return signedOf(c.self).entry.Incarnation != c.incarnation
 }
 
-// Signed sends what Unsigned has returned. The node may have changed again meanwhile. The record is sent all the
-// same, because otherwise an accuser could keep every signature out of date.
+// Signed gossips a message from Unsigned that now has its signature. It does so even if this node's
+// incarnation has risen meanwhile. Otherwise repeated suspect messages could outdate every
+// refutation before it is sent.
 func (c *Core) Signed(now time.Time, s *Statement) {
 	if s.IsLeave != c.leaving {
 		c.fx.Sign = true
@@ -135,8 +140,8 @@ func keepSigned(m *member, s *Statement) {
 	h.signed = &signed{entry: s.entry}
 }
 
-// afterSignature makes ticket wait for the signature, and then for the gossip. An older ticket that waits for a
-// signature completes, as it does in the gossip queue when a newer update replaces the one that it waits for.
+// afterSignature stores the ticket of an UpdateMeta or Leave, to complete when its message is
+// signed and gossiped. An older waiting ticket completes at once, because its message is replaced.
 func (s *signing) afterSignature(fx *swim.Effects, ticket swim.Ticket) {
 	if older := s.ticket; older != 0 {
 		fx.Completed = append(fx.Completed, swim.Completion{Ticket: older, OK: true})
@@ -144,7 +149,8 @@ func (s *signing) afterSignature(fx *swim.Effects, ticket swim.Ticket) {
 	s.ticket = ticket
 }
 
-// sendWhenSigned reports whether this node's record waits for its signature. If so, Signed sends it to that node.
+// sendWhenSigned reports whether this node's alive or leave message is waiting for its signature.
+// If so, Signed will send the message to the given endpoint.
 func (c *Core) sendWhenSigned(to swim.Endpoint) bool {
 	s := &c.signing
 	if !c.awaitsSignature() {
@@ -156,7 +162,7 @@ func (c *Core) sendWhenSigned(to swim.Endpoint) bool {
 	return true
 }
 
-// sendOwnAlive sends this node's record to m.
+// sendOwnAlive sends this node's alive message to m, now or as soon as it is signed.
 func (c *Core) sendOwnAlive(m *member) {
 	if !c.sendWhenSigned(m.Endpoint()) {
 		c.sendTo(m, c.appendSelf(c.fx.Buf))

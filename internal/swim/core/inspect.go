@@ -9,11 +9,11 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// This file shows what a core believes. Simulations and tests can also begin
-// with members that it knows already.
+// This file gives read access to the state of a core. It also lets simulations and tests start a
+// core that already knows its members.
 
-// Member is what a core believes about one node. It is valid until the next step of the
-// core. The zero value stands for a node that the core does not know.
+// Member is a core's view of one node. It is valid until the next step of the core. The zero value
+// represents an unknown node.
 type Member struct {
 	*swim.Record
 	Incarnation uint32
@@ -25,8 +25,8 @@ type Member struct {
 // Gone reports whether the node is dead, has left or is not known.
 func (m Member) Gone() bool { return m.Record == nil || m.State >= swim.Dead }
 
-// Update returns the number of the update about the member that waits to be gossiped, and how
-// often that update has been sent. A later update has a higher number. The number is 0 if none waits.
+// Update returns the ID of the queued gossip update about the member, and how often it has been
+// sent. A later update has a higher ID. The ID is 0 if no update is queued.
 func (m Member) Update() (number uint64, transmits int) {
 	if m.update == nil {
 		return 0, 0
@@ -34,7 +34,7 @@ func (m Member) Update() (number uint64, transmits int) {
 	return m.update.ID(), m.update.Transmits()
 }
 
-// AppendUpdate appends the message with that update. It appends nothing if there is no update.
+// AppendUpdate appends the encoded gossip update about the member, if one is queued.
 func (m Member) AppendUpdate(dst []byte) []byte {
 	if m.update == nil {
 		return dst
@@ -46,7 +46,7 @@ func inspect(m *member) Member {
 	return Member{Record: m.Record(), Incarnation: m.Incarnation(), Shown: !m.Gone() && !detailsOf(m).hidden, Forgotten: historyOf(m).forgotten, update: m.Update}
 }
 
-// Member returns what the core believes about the node of that name.
+// Member returns the core's view of the node with that name.
 func (c *Core) Member(name string) Member {
 	if m := c.table.Peek(name); m != nil {
 		return inspect(m)
@@ -54,7 +54,7 @@ func (c *Core) Member(name string) Member {
 	return Member{}
 }
 
-// Members iterates over the whole table: this node and members that are gone are in it.
+// Members iterates over the whole member list, including this node and the members that are gone.
 func (c *Core) Members(yield func(Member) bool) {
 	for _, m := range c.table.All() {
 		if !yield(inspect(m)) {
@@ -63,7 +63,8 @@ func (c *Core) Members(yield func(Member) bool) {
 	}
 }
 
-// Running returns the members that are alive or suspect, hidden or not, in a new slice.
+// Running returns the members that are alive or suspect, including those that users do not see, in
+// a new slice.
 func (c *Core) Running() []*swim.Node {
 	nodes := make([]*swim.Node, 0, c.table.Live())
 	for _, m := range c.table.All() {
@@ -74,8 +75,8 @@ func (c *Core) Running() []*swim.Node {
 	return nodes
 }
 
-// Know adds members that are alive at incarnation 1, as if the core had known them for a
-// long time: it tells neither users nor other members. It drops all other updates, too.
+// Know adds members that are alive at incarnation 1, as if the core had known them for a long time.
+// It notifies neither users nor other members, and also drops all queued updates.
 func (c *Core) Know(now time.Time, members []*swim.Record) {
 	c.table.Reserve(1 + len(members))
 	for _, r := range members {
@@ -86,7 +87,8 @@ func (c *Core) Know(now time.Time, members []*swim.Record) {
 	c.timers.Remove(&c.rounds[roundGossip])
 }
 
-// SpreadPushPulls moves the next round to a random moment, as in a cluster that has run for long.
+// SpreadPushPulls moves the next push/pull to a random moment, as in a cluster that has run for a
+// long time.
 func (c *Core) SpreadPushPulls(now time.Time) {
 	if c.rounds[roundPushPull].Scheduled() {
 		c.pushPullAt(now, now.Add(swim.RandomUpTo(c.rng, c.reconcile.Interval())))
@@ -96,14 +98,14 @@ func (c *Core) SpreadPushPulls(now time.Time) {
 // ForgetUpdates drops all updates that wait to be gossiped.
 func (c *Core) ForgetUpdates() {
 	c.removeUpdates(gossip.Suspicion, 0)
-	c.gossip.Trim() // the queue was empty before the last entries were freed
+	c.gossip.Trim() // free the queue's memory, including the entries released just now
 }
 
 // Incarnation returns the incarnation of this node.
 func (c *Core) Incarnation() uint32 { return c.incarnation }
 
-// CountPings lets the sequence numbers of pings count from 1, so that scripts and traces
-// are readable.
+// CountPings makes the sequence numbers of pings count up from 1, so that scripts and traces are
+// readable.
 func (c *Core) CountPings() {
 	last := uint32(0)
 	c.pings.newSeq = func() uint32 {
@@ -115,10 +117,10 @@ func (c *Core) CountPings() {
 // LastPing returns the sequence number of the last ping.
 func (c *Core) LastPing() uint32 { return c.pings.seq }
 
-// LastDial returns the ID of the last stream that the core has asked for.
+// LastDial returns the ID of the last dial that the core has requested.
 func (c *Core) LastDial() swim.DialID { return c.lastDial }
 
-// Survey calls f for every member in the table. changed is when its state last changed.
+// Survey calls f for every member in the list. changed is when its state last changed.
 func (c *Core) Survey(now time.Time, f func(n *swim.Node, incarnation uint32, changed time.Time)) {
 	for _, m := range c.table.All() {
 		f(&m.Record().Node, m.Incarnation(), now.Add(-c.table.StateAge(now, m)))
@@ -128,25 +130,27 @@ func (c *Core) Survey(now time.Time, f func(n *swim.Node, incarnation uint32, ch
 // ViewHash returns a hash of the members that are alive or suspect, for users.
 func (c *Core) ViewHash() uint64 { return c.table.ViewHash() }
 
-// SharedMembers and Loan let the cores of a large simulation share their members.
+// SharedMembers and Loan let the cores of a large simulation share the memory of their member
+// lists.
 type (
 	SharedMembers = table.SharedMembers
 	Loan          = table.Loan
 )
 
-// NewSharedMembers returns a crowd of members that are alive at incarnation 1.
+// NewSharedMembers returns a shared list of members that are alive at incarnation 1.
 func NewSharedMembers(now time.Time, members []*swim.Record) *SharedMembers {
 	return table.NewSharedMembers(now, members, newLocal(details{shared: true}))
 }
 
-// KnowShared has the same effects as Know with the other members of the crowd. The core must be one of
-// the crowd, must have started when the crowd was made, and must know only itself.
+// KnowShared has the same effect as Know with all other shared members. The core must be one of
+// these members, must have started when the shared list was made, and must know only itself.
 func (c *Core) KnowShared(now time.Time, shared *SharedMembers) {
 	shared.Share(&c.table)
 	c.Know(now, nil)
 }
 
-// Borrow is KnowShared with borrowed lists. The core may run until the next call of Borrow or Resume.
+// Borrow is like KnowShared, but the memory of the member list is only lent. The core may run until
+// the next call of Borrow or Resume.
 func (c *Core) Borrow(now time.Time, shared *SharedMembers) *Loan {
 	l := shared.Lend(&c.table)
 	c.Know(now, nil)

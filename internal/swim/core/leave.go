@@ -9,15 +9,14 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A leave message is a dead message that a member sends about itself. ownLeave delivers that of
-// this node, and leaveCheck decides when this node believes that of another member.
+// A leave message is a dead message that a member sends about itself. ownLeave delivers this node's
+// leave message, and leaveCheck verifies those of other members.
 
-// Leave announces that this node leaves. The ticket completes when the leave message has been sent
-// as often as the retransmit limit says, or when all members that sendLeave has told
-// have answered.
+// Leave announces that this node leaves. The ticket completes when gossip of the leave message
+// reaches the retransmit limit, or when all members that got the message in a ping have answered.
 //
-// A node whose name belongs to another node sends no leave message: the others would take its leave message
-// for that of the owner.
+// If another node has taken this node's name, no leave message is sent, because the members would
+// remove that other node.
 func (c *Core) Leave(now time.Time) swim.Ticket {
 	if c.leaving {
 		return 0
@@ -46,16 +45,19 @@ func (c *Core) Leave(now time.Time) swim.Ticket {
 	return wait
 }
 
-// LeaveConfirmed reports whether all members that sendLeave has told have answered.
+// LeaveConfirmed reports whether all members that got this node's leave message in a ping have
+// answered.
 func (c *Core) LeaveConfirmed() bool { return c.ownLeave != nil && c.ownLeave.unanswered <= 0 }
 
-// leaveUnconfirmed reports whether nothing shows yet that the leave message has reached any member.
+// leaveUnconfirmed reports whether there is no sign yet that any member has received this node's
+// leave message.
 func (c *Core) leaveUnconfirmed() bool {
 	return c.ownLeave != nil && !c.ownLeave.acked && c.ownLeave.questioned.IsZero()
 }
 
-// UntilLastRepeat returns how long this node must run for its leave message to survive a short
-// outage. If no member answers, Leave thus takes about 1.3 s with the LAN defaults.
+// UntilLastRepeat returns how long this node must keep running to repeat its leave message for the
+// last time. The repeats get the message through after a short outage. If no member answers, Leave
+// therefore takes about 1.3 s with the LAN defaults.
 func (c *Core) UntilLastRepeat(now time.Time) time.Duration {
 	if !c.leaveUnconfirmed() || !c.rounds[roundRepeat].Scheduled() {
 		return 0
@@ -63,15 +65,17 @@ func (c *Core) UntilLastRepeat(now time.Time) time.Duration {
 	return c.pacer.LastRepeat(c.own.announced).Sub(now)
 }
 
-// earlyLeave is the leave message of an unknown node. A node that leaves right after Join is often
-// faster than the message that it has joined, and would be reported as failed.
+// earlyLeave is the leave message of a node that is not known yet. If a node leaves right after
+// Join, its leave message often overtakes its alive message. Without this record, the node would be
+// listed and later reported as failed.
 type earlyLeave struct {
-	rank        uint64 // stands for the name, which may be long
+	rank        uint64 // hash of the name, which may be long
 	incarnation uint32
 	at          time.Time
 }
 
-// This node keeps the last maxEarlyLeaves, each for maxLeaveCheckTime.
+// This node keeps up to maxEarlyLeaves leave messages of nodes that it does not know yet, each for
+// maxLeaveCheckTime.
 const maxEarlyLeaves = 16
 
 type earlyLeaves []earlyLeave
@@ -82,7 +86,8 @@ func (all *earlyLeaves) keep(now time.Time, d *wire.Dead) {
 	*all = append(kept[max(0, len(kept)+1-maxEarlyLeaves):], g)
 }
 
-// applyEarlyLeave handles the leave message of the newcomer m, if that has come first.
+// applyEarlyLeave applies the leave message of the new member m, if that arrived before m's alive
+// message.
 func (c *Core) applyEarlyLeave(now time.Time, m *member) {
 	c.earlyLeaves = slices.DeleteFunc(c.earlyLeaves, func(g earlyLeave) bool { return now.Sub(g.at) > maxLeaveCheckTime })
 	for _, g := range c.earlyLeaves {

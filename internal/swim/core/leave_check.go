@@ -7,68 +7,76 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Anybody can send a leave message in the name of a member. So this node passes a leave message on at
-// once, but believes it a little later, and only after it has asked the member:
+// Anybody can send a leave message in a member's name, which would remove a healthy member. So this
+// node gossips a leave message at once, but accepts it only a little later, after it has asked the
+// member:
 //
 //	dead b, from b                            b has left
 //	├──── ping b ─────────── ping b ──────────┤ two ack timeouts, a second at most
 //	            alive b, newer ──► b stays
 //
-// Only a few nodes send the first ping. The others wait one gossipTick longer, and
-// usually hear the refutation before they would ask. They do not ask an unheard member at all,
-// because a non-member could invent members that leave, and make all nodes ping one address.
-// For an exception see mayPingUnverified.
+// Only a few nodes send the first ping. The others wait one gossipTick longer, and usually receive
+// a refutation before they would ask. They do not ping an unverified member at all (except as
+// mayPingUnverified allows), because a non-member could forge members that leave, and make all
+// nodes ping one address.
 //
-// An ack is no refutation, because a node that has left answers until its process ends. It
-// says in the ack that it has left, and then the asker waits no longer. For a member
-// of hashicorp/memberlist, which does not say so, see exitCheck.
+// An ack is no refutation, because a node that has left answers until its process ends. Its ack
+// says that it has left, which ends the wait. hashicorp/memberlist does not say so; exitCheck
+// handles such members.
 //
-// A member with a key signs its leave message: see signedLeave. A leave message without the signature may have come
-// through v0.7.0. This node then asks the member as above, with two differences. An ack without Left shows that
-// the member stays. And this node gossips the leave message only when it believes it.
+// A member with a key signs its leave message, which then needs no check. An unsigned one may have
+// come through hashicorp/memberlist. It is checked as above, with two differences: an ack without
+// Left shows that the member stays, and this node gossips the message only after accepting it.
 //
-// A leave message in another node's table may be that of a former process, and minutes old. This node gossips
-// it only when it believes it, and gives the member the longest time. Otherwise a member that has restarted
-// would have to refute at all nodes within two ack timeouts.
+// A leave message from a push/pull may be minutes old and come from a former process. This node
+// gives the member the longest time, and gossips the message only after accepting it. Otherwise a
+// restarted member would have to refute at all nodes within two ack timeouts.
 //
-// A member that sends a leave message never counts as failed, even if its process ends at once:
-// accusations of the same incarnation are ignored from now on.
+// A member that sends a leave message is never reported as failed, even if its process ends at
+// once: from then on, suspect and dead messages for the same incarnation are ignored.
 
-// leaveCheck verifies another member's leave message. It begins when that message arrives, and
-// sends it back to the member with a ping; exitCheck may add a TCP ping. The member counts as left
-// when it confirms the message, its process has ended or the time is up. A refutation ends the
-// check too, and the member stays.
+// leaveCheck verifies another member's leave message. It sends the message back to the member with
+// a ping; exitCheck may add a TCP ping. The member is marked as left when it confirms the message,
+// when its process has ended, or when the time is up. A refutation ends the check too, and the
+// member stays.
 //
 // If the refutation of a healthy member is lost or comes too late, the member is missing until
 // gossip or a push/pull brings another copy.
 type leaveCheck struct {
 	acksOnly
 	ping
-	member     *member
-	expires    time.Time
-	listed     bool // it comes from another node's table
-	extensions int  // how often extendDeadlines has moved expires; a process that keeps pausing must still believe the message
+	member  *member
+	expires time.Time
+	listed  bool // the leave message came in a push/pull
+	// extensions is how often a pause or isolation of this node has postponed expires. It is
+	// limited, so that a process that keeps pausing still accepts the leave message in the end.
+	extensions int
 	exit       exitCheck
 
-	gossipWaits bool // see passLeaveOn
+	gossipWaits bool // the leave message waits for a regular gossip round
 }
 
-// leaveCheckers is how many members, on average, ask at once. So the answers to a forged
-// leave message cost the same in a cluster of any size. The exception is exitCheck, in which all members ask.
+// leaveCheckers is how many members, on average, ping a leaving member at once to verify its leave
+// message. The number is fixed, so that a forged message causes the same load at any cluster size.
+// Only in an exitCheck do all members ping.
 const leaveCheckers = 4
 
-// maxLeaveCheckTime is how long a member can have to refute, besides the gossipTick. A process
-// often ends at once, and the program should not see it for long after that.
+// maxLeaveCheckTime limits the time that a member gets to refute a leave message in its name. Nodes
+// that do not ping it at once wait one gossip interval more. The limit is short, because programs
+// keep listing the member meanwhile, and its process often ends at once.
 const maxLeaveCheckTime = time.Second
 
-// startLeaveCheck handles the leave message of m, which is alive or suspect here.
+// startLeaveCheck handles a leave message of m, which is alive or suspect here.
 func (c *Core) startLeaveCheck(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
-	mustAsk := c.keyed(m) && !c.isVerified(now, m) // neither gossip nor leaveCheck.onTimer would tell m
+	// Ping m now if it has an identity key and its address is not yet confirmed. Such a member gets
+	// neither gossip nor a later ping, so it would have no chance to refute.
+	mustAsk := c.keyed(m) && !c.isVerified(now, m)
 	if mustAsk && !c.mayAsk(now, m) {
 		return
 	}
 	c.endLeaveCheck(m)
-	// A second node that claims the name may be the one that leaves.
+	// The leave message may come from a second node that waits to take over m's name. Stop holding
+	// the name for that node.
 	if cl := c.claims.of(m); cl != nil && cl.alive.Incarnation <= incarnation {
 		cl.forget(c)
 	}
@@ -102,7 +110,8 @@ func (f *leaveCheck) ask(c *Core) {
 	c.sendWithPing(m, appendDead(c.fx.Buf, m, m.Name()), f.seq)
 }
 
-// onAck believes the leave message if the ack confirms it.
+// onAck accepts the leave message if the ack confirms it. If it does not, and the member has an
+// identity key, the message is rejected.
 func (f *leaveCheck) onAck(c *Core, now time.Time, in *swim.Message) {
 	m := f.member
 	f.exit.answered = true
@@ -114,14 +123,15 @@ func (f *leaveCheck) onAck(c *Core, now time.Time, in *swim.Message) {
 		c.endLeaveCheck(m)
 		c.trace(swim.TraceEvent{Kind: swim.TraceStays, Node: m.Name()})
 		if sp := detailsOf(m).suspicion; sp != nil && sp.finalProbe == nil {
-			c.setSuspicionTimer(now, m) // the suspicion may have waited for the leave check: see suspicionTimer.onTimer
+			// The suspicion's timer may have been postponed for the leave check.
+			c.setSuspicionTimer(now, m)
 		}
 	} else {
 		f.expediteGossip(c, now)
 	}
 }
 
-// onTimer asks the member for the last time, or believes its leave message.
+// onTimer pings the member again or, when the time is up, accepts its leave message.
 func (f *leaveCheck) onTimer(c *Core, now time.Time) {
 	f.expediteGossip(c, now)
 	if now.Before(f.exit.until) {
@@ -138,9 +148,10 @@ func (f *leaveCheck) onTimer(c *Core, now time.Time) {
 	c.acceptLeave(now, f.member)
 }
 
-// acceptLeave makes m left. If half of the members are gone, this may be a partition in which an attacker
-// forges leave messages. So this node looks for m, unless m has answered that it has left. At least one side of each
-// partition loses half of the members.
+// acceptLeave marks m as left. If at least half of the members are dead or have left, this node
+// still tries to reconnect to m, unless m has confirmed that it left. An attacker may have forged
+// the leave messages during a partition, and one side of any partition loses at least half of the
+// members.
 func (c *Core) acceptLeave(now time.Time, m *member) {
 	f := detailsOf(m).leaveCheck
 	c.endLeaveCheck(m)
@@ -156,7 +167,7 @@ func (c *Core) acceptLeave(now time.Time, m *member) {
 	c.nameIsFree(now, m)
 }
 
-// endLeaveCheck forgets m's leave message, and reports whether there was one.
+// endLeaveCheck ends m's leave check, and reports whether there was one.
 func (c *Core) endLeaveCheck(m *member) bool {
 	f := detailsOf(m).leaveCheck
 	if f == nil {
@@ -167,36 +178,40 @@ func (c *Core) endLeaveCheck(m *member) bool {
 	return true
 }
 
-// A member of hashicorp/memberlist never confirms its leave message, and its process usually ends
-// at once. Requests to it would fail for the whole wait of a leave check. So this node checks
-// whether the process has ended, with pauses that double:
+// A member that runs hashicorp/memberlist never confirms its leave message, and its process usually
+// ends at once. The program's requests to it would fail for the whole leave check. So this node
+// checks whether the process has ended, at intervals that double:
 //
 //	dead b, from b     6 ms                          12 ms
-//	├── ping ──────────┼── no ack: ping and stream ──┤ no ack, and the port has refused: b has left
+//	├── ping ──────────┼── no ack: UDP and TCP ping ─┤ no ack, and TCP was refused: b has left
 //
-// Silence alone shortens nothing, because b may be paused. Nor does a refusal alone, because a firewall may reject streams.
+// Silence alone does not shorten the check, because b may be paused. Nor does a refusal alone,
+// because a firewall may reject TCP connections.
 
-// exitCheck is the part of a leave check that looks for the end of the member's process. It is zero
-// if there is no check.
+// exitCheck finds out whether a leaving member's process has ended, so that the member can be
+// removed sooner. It is zero if there is no check.
 //
-// If a firewall rejects TCP connections to the member, a forged leave message gives it little time.
-// It must answer one of two pings within 12 ms in a LAN, or four round trips if that is longer.
-// Otherwise it is removed until it refutes.
+// The risk is a forged leave message about a member whose firewall rejects TCP. That member must
+// answer one of two pings within 12 ms in a LAN, or four round trips if that is longer. Otherwise
+// it is removed until it refutes.
 type exitCheck struct {
 	began    time.Time
-	until    time.Time // when the leave check asks for the last time
-	answered bool      // since the last ping
+	until    time.Time // when the leave check sends its last ping
+	answered bool      // an ack has arrived since the last ping
 	refused  bool
 }
 
-// mayRunHashicorp reports whether m announces nothing that hashicorp/memberlist lacks.
+// mayRunHashicorp reports whether m may run hashicorp/memberlist, because it announces no feature
+// flags.
 func mayRunHashicorp(m *member) bool { return m.Record().Flags == 0 }
 
-// The first step of an exit check waits for at least 1/exitCheckDivisor of the ack timeout.
+// A leaving member gets at least 1/exitCheckDivisor of the ack timeout to answer before it is
+// pinged over TCP.
 const exitCheckDivisor = 16
 
-// startExitCheck begins the check, if it suits the member. The timer of f must be set.
-// All members ask at the same moment, so the cluster must be small: see leaveDirect.
+// startExitCheck begins to check whether the leaving member's process has ended, if the member may
+// run hashicorp/memberlist. It skips clusters larger than leaveDirect, because all members ping at
+// the same moment. The timer of f must be set.
 func (f *leaveCheck) startExitCheck(c *Core, now time.Time) {
 	m := f.member
 	suitsMember := mayRunHashicorp(m) && !f.listed && c.isVerified(now, m)
@@ -215,7 +230,8 @@ func (f *leaveCheck) startExitCheck(c *Core, now time.Time) {
 	c.timers.Set(now, &f.timer, first)
 }
 
-// checkExit believes the leave message, or asks again. All pings have one number, so that a late ack counts.
+// checkExit accepts the leave message if the process has ended, or else pings again. All pings
+// share one sequence number, so that a late ack is recognized.
 func (f *leaveCheck) checkExit(c *Core, now time.Time) {
 	m := f.member
 	e := &f.exit
@@ -242,8 +258,8 @@ func (f *leaveCheck) onDialed(_ *Core, _ time.Time, result dialResult) {
 
 func (f *leaveCheck) count(w *waits, _ uint32) { w.leaveChecks++ }
 
-// expediteGossip ends the wait that passLeaveOn has begun, because the member has not confirmed its
-// leave message, and so may have told only a few.
+// expediteGossip gossips the leave message at once, if passLeaveOn left it for a regular round. A
+// member that may run hashicorp/memberlist may have told only a few members itself.
 func (f *leaveCheck) expediteGossip(c *Core, now time.Time) {
 	if f.gossipWaits && mayRunHashicorp(f.member) {
 		f.gossipWaits = false

@@ -9,22 +9,26 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A program stops serving when Leave returns, so by then no member may list its node. A member removes the node when
-// the node has confirmed its leave message: see startLeaveCheck. So the node tells each member directly, and counts their questions:
+// A program stops serving when Leave returns, so by then no member should list its node. A member
+// removes the node once the node has confirmed its leave message (leave_check.go). So the leaving
+// node sends the message directly to each member, and waits until each has asked for that
+// confirmation:
 //
 //	leaving node                member
 //	dead ─────────────────────► comes from the node's own address, so the member asks at once
 //	     ◄───────────────────── dead, ping
 //	ack with Left ────────────► removes the node
 //
-// Members of earlier releases ask later. Those of hashicorp/memberlist, and those that can check a signature,
-// remove the node without asking. So the wait also has a limit.
+// Members that run earlier releases ask later. Members that run hashicorp/memberlist, or that can
+// check a signature, remove the node without asking. So the wait also has a time limit.
 
-// leaveDirect is the largest cluster in which each member is told directly. All members ask at the same moment,
-// and their packets must fit into the buffer of a socket.
+// leaveDirect is the largest cluster in which each member gets the leave message directly. All
+// members ask for confirmation at the same moment, and their packets must fit into one socket
+// buffer.
 const leaveDirect = 128
 
-// RepeatLeave tells the members that have not asked yet once more, because a packet may have been lost.
+// RepeatLeave sends the leave message again to the members that have not asked for confirmation
+// yet, because a packet may have been lost.
 func (c *Core) RepeatLeave(time.Time) { c.ownLeave.sendToListers(c, nil) }
 
 func (c *Core) sendLeaveTo(m *member) {
@@ -33,19 +37,21 @@ func (c *Core) sendLeaveTo(m *member) {
 	}
 }
 
-// A node that has just joined lists the leaving node, which may not know it yet, and gets no more gossip. So the
-// members introduce the two, in the DeliveryTime for which Leave still waits:
+// A member that has just joined lists the leaving node. But the leaving node may not know it yet,
+// and gets no more gossip. So the other members tell the leaving node about new members, during the
+// DeliveryTime for which Leave still waits:
 //
-//	leaving node                member          newcomer
+//	leaving node                member          new member
 //	ack with Left ────────────►
-//	     ◄───────────────────── alive newcomer
+//	     ◄───────────────────── alive new member
 //	dead ─────────────────────────────────────► asks at once, as above
 
-// introducedFor is the number of gossip intervals after which all members usually know a newcomer.
+// introducedFor is how many gossip intervals it usually takes until all members know a new member.
 const introducedFor = 10
 
-// introduceNewMembers sends the latest members, in one packet at most, to a member that has confirmed its leave message.
-// Any earlier moment would miss a node that gets this node's table before the confirmation.
+// introduceNewMembers tells a leaving member about recently joined members, in at most one packet,
+// so that it can send them its leave message. It runs only after the leave is confirmed, because
+// until then further nodes can join and copy this node's member list.
 func (c *Core) introduceNewMembers(now time.Time, leaver *member) {
 	if c.table.Live() > leaveDirect || !c.selection.Allows(leaver.Name()) {
 		return
@@ -72,7 +78,8 @@ func (c *Core) appendLeave(dst []byte) []byte {
 	return appendUpdate(dst, &update{Kind: wire.TypeDead, About: c.self, Incarnation: c.incarnation, From: &c.p.Name})
 }
 
-// askIfDirect asks a member at once whether it leaves, if d is its leave message and comes from its own address.
+// askIfDirect pings a member at once to have it confirm its leave message d, if d comes from the
+// member's own address.
 func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 	if m := c.table.Find(d.Node); m != nil && m.Addr() == from.Addr {
 		if f := detailsOf(m).leaveCheck; f != nil && f.seq == 0 && c.mayAsk(now, m) {
@@ -81,8 +88,9 @@ func (c *Core) askIfDirect(now time.Time, from *swim.Endpoint, d *wire.Dead) {
 	}
 }
 
-// passLeaveOn gossips a leave message that came from sender. A member of this library that tells this node directly tells all others too.
-// The gossip then only makes up for loss, so it waits for packets that are sent anyway. The result says that it waits.
+// passLeaveOn queues m's leave message, which came from sender, for gossip. It returns true if the
+// message waits for a regular round instead of going out at once. That happens if m itself sent it
+// in a small cluster: m then tells all members, and gossip only makes up for lost packets.
 func (c *Core) passLeaveOn(now time.Time, m *member, sender netip.AddrPort) (waits bool) {
 	if sender != m.Addr() || c.table.Live() > leaveDirect {
 		c.queueDead(now, m, m.Name())
@@ -93,8 +101,9 @@ func (c *Core) passLeaveOn(now time.Time, m *member, sender netip.AddrPort) (wai
 	return true
 }
 
-// AwaitRemoval returns a ticket that completes when each member has asked whether this node leaves, or zero if all
-// have. After limit each member that has heard the leave message has asked, or needs no answer.
+// AwaitRemoval returns a ticket that completes when each member has asked this node to confirm its
+// leave message, or zero if all have. The caller need not wait longer than limit: by then each
+// member that received the message has asked, or needs no confirmation.
 func (c *Core) AwaitRemoval() (t swim.Ticket, limit time.Duration) {
 	f := c.ownLeave
 	if f == nil {

@@ -10,7 +10,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// This file acts on what package loss decides.
+// This file carries out the decisions of package loss, which hides members that lose most of their
+// packets. Such a member still refutes often enough to stay listed, but is of little use to the
+// program.
 
 // countLoss tells package loss how a probe has ended.
 func (c *Core) countLoss(now time.Time, p *probe, result probelog.Result) {
@@ -29,7 +31,7 @@ func (c *Core) countLoss(now time.Time, p *probe, result probelog.Result) {
 	}
 }
 
-// handleLossReport handles the report in a ping.
+// handleLossReport handles a ping that carries a report about a member's packet loss.
 func (c *Core) handleLossReport(now time.Time, from *swim.Endpoint, ping *wire.Ping) {
 	var sender swim.Endpoint
 	if c.replyTo(&sender, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode) == nil {
@@ -42,7 +44,9 @@ func (c *Core) handleLossReport(now time.Time, from *swim.Endpoint, ping *wire.P
 		return
 	}
 	m := c.table.Named(r.Node)
-	if m == nil || m.State() == swim.Left || !c.isVerified(now, m) { // an invented member may have the address of a third party
+	// Ignore a report about a member that is unknown, has left, or may be forged and have a third
+	// party's address.
+	if m == nil || m.State() == swim.Left || !c.isVerified(now, m) {
 		c.dropped(reason.UnknownParties)
 		return
 	}
@@ -91,7 +95,8 @@ func (c *Core) lossRound(now time.Time) {
 	c.setLossTimer(now)
 }
 
-// appendReport appends a ping for a member to c.fx.Buf. The ping carries r if that is a report and fits into the packet.
+// appendReport appends a ping for the given member to c.fx.Buf. The ping carries the loss report r,
+// unless r is zero or does not fit into the packet.
 func (c *Core) appendReport(ping wire.Ping, to *member, r wire.LossReport) []byte {
 	ping.Node = wire.Bytes(to.Name())
 	if r.By != "" {
@@ -120,7 +125,7 @@ func (c *Core) hideLossy(now time.Time, m *member, r wire.LossReport) {
 }
 
 func (c *Core) showRecovered(now time.Time, m *member) {
-	if c.awaitsAnswer(m) { // otherwise flap damping holds m too
+	if c.awaitsAnswer(m) { // false if m is gone, or still hidden for failing too often
 		c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceShown})
 		c.show(m)
 	}

@@ -16,20 +16,20 @@ type member = table.Member
 
 // details holds the fields that are zero for most members, so that a member stays small.
 type details struct {
-	probe      *probe          // in flight
+	probe      *probe          // the running probe of the member, or nil
 	suspicion  *suspicion      // not nil exactly while the state is Suspect
-	leaveCheck *leaveCheck     // the member's leave message, which this node does not believe yet
+	leaveCheck *leaveCheck     // verifies the member's leave message; nil unless in progress
 	history    *history        // read with historyOf, write with editHistory
-	nackTime   table.RoundTrip // how long the member, as a helper, takes to send a nack
+	nackTime   table.RoundTrip // how long the member takes to nack an indirect ping
 	hidden     bool            // users are not told about the member
-	unverified bool            // read with Core.heard
-	shared     bool            // other members have these details too: see setUnverified
-	connBroke  bool            // a wire had broken when this node declared the member dead: see brokenConnApplies
-	pinged     bool            // the member is unheard and has got a ping: see checkReachability
-	mayBeSlow  bool            // its last ack took over ProbeTimeout, or it has refuted since: see recheckRoundTrip
+	unverified bool            // the address may be forged; read with Core.isVerified
+	shared     bool            // several members point to this value; copy before writing
+	connBroke  bool            // declared dead after an idle TCP connection to it broke
+	pinged     bool            // the one ping that verifies its address was sent
+	mayBeSlow  bool            // a late ack or a refutation suggests a slow link
 }
 
-// newLocal returns a member's Local with these details, in one allocation.
+// newLocal wraps d in a table.Local, using one allocation for both.
 func newLocal(d details) *table.Local {
 	both := &struct {
 		table.Local
@@ -39,7 +39,8 @@ func newLocal(d details) *table.Local {
 	return &both.Local
 }
 
-// keptDetails returns the details of m, or nil if all are zero. They may be shared, so only editDetails writes them.
+// keptDetails returns a pointer to m's details, or nil if all fields are zero. Other members may
+// share the value, so change it only through editDetails.
 func keptDetails(m *member) *details {
 	if m.Local == nil {
 		return nil
@@ -55,8 +56,8 @@ func detailsOf(m *member) details {
 	return details{}
 }
 
-// editDetails lets f change the details of m. If all are zero then, their memory is freed.
-// f gets a copy, because a pointer would cost an allocation.
+// editDetails replaces m's details with the result of f. If that result is all zero, the memory is
+// freed. f gets a copy, because a pointer would cost an allocation.
 func editDetails(m *member, f func(details) details) {
 	r := f(detailsOf(m))
 	r.shared = false
@@ -70,18 +71,19 @@ func editDetails(m *member, f func(details) details) {
 	}
 }
 
-// history is what this node remembers about a member that was in doubt, has moved, has a key, or
-// announces more than this node understands.
+// history holds rarely needed data about a member: one that was suspected or probed without
+// success, has moved, has a key, or announces features that this node does not know.
 type history struct {
-	answered        time.Time        // when the member last answered while another node claimed its name
-	claimant        netip.AddrPort   // that node
-	finalProbeAt    time.Time        // when a verdict last made this node probe the member
-	oldAddressCheck *oldAddressCheck // the owner of the name before it moved, or nil
-	evidence        []swim.Evidence  // the last maxEvidence pieces
-	versions        []byte           // read with extendedVersions
-	signed          *signed          // read with signedOf
+	// When the member last answered while a second node tried to use its name.
+	answered        time.Time
+	claimant        netip.AddrPort   // the address of that second node
+	finalProbeAt    time.Time        // when a dead message last made this node ping it
+	oldAddressCheck *oldAddressCheck // checks the name's former owner after a move; or nil
+	evidence        []swim.Evidence  // the latest events about the member, for Explain
+	versions        []byte           // version bytes that do not fit into a Record
+	signed          *signed
 
-	laterStart uint32 // see recordLaterStart
+	laterStart uint32 // start time of a newer process that has not raised the incarnation yet
 	forgotten  bool   // the program has forgotten the member since it died
 }
 
@@ -101,7 +103,8 @@ func editHistory(m *member) *history {
 	return keptDetails(m).history
 }
 
-// versionsOf returns the version bytes for gossip about m, which may be in room.
+// versionsOf returns m's protocol versions and feature flags, encoded for an alive message. The
+// result may point into room.
 func versionsOf(m *member, room *swim.Versions) []byte {
 	if foreign := extendedVersions(m); foreign != nil {
 		return foreign
@@ -109,7 +112,8 @@ func versionsOf(m *member, room *swim.Versions) []byte {
 	return m.Record().Versions(room)
 }
 
-// extendedVersions returns m's version bytes if they have a foreign tail, or nil.
+// extendedVersions returns m's version bytes if they hold more than a Record can store, such as a
+// credential or unknown flags. Otherwise it returns nil.
 func extendedVersions(m *member) []byte {
 	if kept := keptDetails(m); kept != nil && kept.history != nil {
 		return kept.history.versions
@@ -117,7 +121,7 @@ func extendedVersions(m *member) []byte {
 	return nil
 }
 
-// keepForeignVersions remembers version bytes that m's Record has no room for.
+// keepForeignVersions stores vsn in m's history if m's Record cannot hold all of it.
 func keepForeignVersions(m *member, vsn []byte) {
 	if swim.HasForeignTail(vsn) {
 		editHistory(m).versions = bytes.Clone(vsn)
@@ -126,7 +130,8 @@ func keepForeignVersions(m *member, vsn []byte) {
 	}
 }
 
-// areOwnVersions reports whether vsn are the version bytes of this node. They may have lost flags on their way.
+// areOwnVersions reports whether vsn are this node's version bytes. Missing flags are tolerated,
+// because a member that forwarded the bytes may have dropped them.
 func (c *Core) areOwnVersions(vsn []byte) bool {
 	r := c.self.Record()
 	foreign := swim.HasForeignTail(vsn)
@@ -134,14 +139,18 @@ func (c *Core) areOwnVersions(vsn []byte) bool {
 		key := c.credentialOf(vsn).key
 		foreign = key != nil && !bytes.Equal(key, c.signing.own.Key)
 		if wire.HasIdentity(vsn) && r.HasChannel() && swim.FlagsOf(vsn)&swim.FlagChannel == 0 {
-			return false // the tail was not lost, so a former process has signed this; members would keep that record
+			// The message lacks FlagChannel but still has its identity, so forwarding did not drop
+			// the flag. An earlier process of this node signed it. Refute it, or the members would
+			// keep it.
+			return false
 		}
 	}
 	return bytes.HasPrefix(vsn, r.Vsn()) && !foreign && swim.FlagsOf(vsn)&^r.Flags == 0
 }
 
-// addFlags notes that m has these flags, although its incarnation is the known one: the first
-// copy of the update had lost its tail, or m has restarted with this library in place of v0.7.0.
+// addFlags adds feature flags to m's record although m's incarnation is unchanged. Either the first
+// copy of the update lost its flags on the way, or m has restarted with this library instead of
+// hashicorp/memberlist.
 func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	if flags&^m.Record().Flags == 0 || m.State() != swim.Alive || detailsOf(m).leaveCheck != nil {
 		return
@@ -149,7 +158,7 @@ func (c *Core) addFlags(now time.Time, m *member, flags uint8) {
 	n := m.Record().Copy()
 	n.Flags |= flags
 	c.notify(swim.NoticeChanged, m, c.table.Set(m, n, now))
-	if !c.merge.running || m.Update != nil { // the queue must know the new length of the update
+	if !c.merge.running || m.Update != nil { // flags change the queued update's length
 		c.queueNewMember(now, m, gossip.Suspicion, false)
 	}
 }

@@ -10,48 +10,49 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// When a second address claims the name of a member, either
-// two nodes have been given the same name, or the member has crashed and come back at
-// another address. This node remembers the claim and probes the member at the address that
-// it knows. The failure detector then decides as usual:
+// When a second address claims the name of a member, either two nodes have been given the same
+// name, or the member has crashed and restarted at another address. To tell which, this node
+// remembers the claim and probes the member at its known address. The failure detector then decides
+// as usual:
 //
 //	alive b at 10.0.0.20 ─► probe b at 10.0.0.2 ─┬─ ack, or refutation ► conflict: b stays
 //	                                             └─ suspect ─► dead ───► b is at 10.0.0.20
 //
-// So a member that only pauses keeps its name, and a claimant waits as long as a death takes. Then two steps
-// follow, each one GossipInterval long:
+// So a member that only pauses keeps its name, and the claimant waits until the owner is declared
+// dead. Then two steps follow, each one GossipInterval long:
 //
-//   - The update about the death spreads. Otherwise the message that the name has moved would replace
-//     it in the gossip, and would not convince members that still believe the owner alive.
-//   - The claimant is told of the death, and announces itself again. So the name goes to a
-//     claimant that lives, and not to one that has crashed meanwhile.
+//   - The dead message spreads. Otherwise the alive message with the new address would replace it
+//     in the gossip, and members that still list the owner as alive would not accept the move.
+//   - The claimant is sent the dead message, and announces itself again. So the name goes to a
+//     claimant that is running, and not to one that has crashed meanwhile.
 //
-// A newer claim that arrives after the death gets the name at once. So does any claim to the
-// name of a member that has left. With DeadNodeReclaimTime the name of a dead member is free
-// only after that time.
+// A newer claim that arrives after the death gets the name at once. So does any claim to the name
+// of a member that has left. With DeadNodeReclaimTime, the name of a dead member is free only after
+// that time.
 //
-// The former owner may have been cut off, and not dead. So it is asked for some minutes
-// whether it is back. If it is, the name returns to it.
+// The former owner may have been cut off rather than dead. So it is pinged for some minutes
+// (oldAddressCheck), and gets its name back if it answers.
 
 const (
-	// maxClaims is how many claims are remembered at the same time, each of at most
-	// 1,600 bytes, and claimTTL for how long. A node that has moved repeats its claim with
-	// its push/pulls.
+	// This node remembers up to maxClaims attempts to use a member's name from another address.
+	// Each takes at most 1,600 bytes and is kept for claimTTL. A node that has really moved repeats
+	// the attempt in its push/pulls.
 	maxClaims = 256
 	claimTTL  = 2 * time.Minute
 
-	// conflictInterval is how long further claims are ignored after the owner has answered, unless
-	// the owner is suspect or leaves.
+	// Once a member has answered at its known address, attempts to use its name from another
+	// address are ignored for conflictInterval. That protection ends if the member is suspect or
+	// leaving.
 	conflictInterval = 30 * time.Second
 )
 
-// claim is the newest claim to the name of a member that is alive or suspect, or dead while
-// its name is reserved.
+// claim is an attempt to use a member's name from another address. It holds the newest alive
+// message from that address until the name is free.
 type claim struct {
 	member   *member
-	alive    wire.Alive                  // its bytes are a copy; Port is set
-	notified bool                        // the claimant was told that the member is dead
-	timer    deadline.Item[timerHandler] // when the name is free or, while the member lives, the end of claimTTL
+	alive    wire.Alive                  // a copy of the message, with Port set
+	notified bool                        // the new address was sent the dead message
+	timer    deadline.Item[timerHandler] // due when the name is free, or after claimTTL
 }
 
 // claimedElsewhere handles an alive message for m from another address than the known one.
@@ -62,7 +63,7 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 	case m == c.self:
 		c.conflictCheck.handleClaim(c, now, a, port)
 	case byFormer && !c.supersedes(a, m):
-		// an old update from the time before the name moved
+		// Ignore an old update from before the name moved.
 	case byFormer && !old.left && old.keyAllows(c, a):
 		old.handleClaim(c, now, a, port)
 	case c.reclaimable(now, m):
@@ -85,8 +86,9 @@ func (c *Core) claimedElsewhere(now time.Time, m *member, a *wire.Alive, port ui
 	}
 }
 
-// reclaimable reports whether m's name is free for any incarnation: if m has left, or if
-// Reclaim is set and m has been dead for longer.
+// reclaimable reports whether a node at another address may take m's name, whatever its
+// incarnation. It may if m has left, or has been dead for longer than a configured
+// DeadNodeReclaimTime.
 func (c *Core) reclaimable(now time.Time, m *member) bool {
 	if m.State() == swim.Left {
 		return true
@@ -94,8 +96,8 @@ func (c *Core) reclaimable(now time.Time, m *member) bool {
 	return m.State() == swim.Dead && c.p.Reclaim > 0 && c.table.StateAge(now, m) > c.p.Reclaim
 }
 
-// rememberClaim returns the claim to m's name, which is a new one or has been updated. It
-// returns nil if there are too many claims.
+// rememberClaim stores a, an alive message that uses m's name from another address, and returns the
+// stored entry. It returns nil if maxClaims entries exist already.
 func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint16) *claim {
 	cl := c.claims.of(m)
 	if cl == nil {
@@ -113,18 +115,22 @@ func (c *Core) rememberClaim(now time.Time, m *member, a *wire.Alive, port uint1
 	return cl
 }
 
-// keyAllows reports whether the former owner had no key, or has signed the record with it.
+// keyAllows reports whether a is signed with the key of the name's former owner. If that owner had
+// no key, any message passes.
 func (f *oldAddressCheck) keyAllows(c *Core, a *wire.Alive) bool {
 	return f.key == nil || c.credentialOf(a.Vsn).signedBy(f.key)
 }
 
-// checkOwner probes m, whose name is claimed, unless a probe, this node's accusation or a leave message will decide anyway.
-// The first claim begins an unanswered probe anew if poor health has made it long.
+// checkOwner probes m to learn whether it still runs, because another address wants its name. No
+// probe is needed if this node already probes m, suspects m, or checks m's leave message.
+//
+// first means that no other request for the name is pending. A running probe is then restarted if a
+// poor health score has made it long.
 func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, first bool) {
 	switch r := detailsOf(m); {
 	case r.suspicion != nil && r.suspicion.suspectedBy(c.p.Name):
 		if r.suspicion.finalProbe == nil {
-			c.setSuspicionTimer(now, m) // the claim shortens the suspicion
+			c.setSuspicionTimer(now, m) // a name conflict shortens the suspicion timeout
 		}
 	case r.leaveCheck != nil:
 	case r.probe != nil:
@@ -142,7 +148,8 @@ func (c *Core) checkOwner(now time.Time, m *member, a *wire.Alive, port uint16, 
 	}
 }
 
-// cloneAlive copies a claim out of a borrowed message.
+// cloneAlive returns a deep copy of a with the given port. The copy stays valid when a's buffer is
+// reused.
 func cloneAlive(a *wire.Alive, port uint16) wire.Alive {
 	c := *a
 	c.Port = port
@@ -153,10 +160,10 @@ func cloneAlive(a *wire.Alive, port uint16) wire.Alive {
 	return c
 }
 
-// claims are the claims to the names of members, maxClaims at most.
+// claims lists the pending attempts to use a member's name from another address.
 type claims []*claim
 
-// of returns the claim to m's name, or nil if there is none.
+// of returns the pending attempt to take over m's name, or nil.
 func (all claims) of(m *member) *claim {
 	if i := slices.IndexFunc(all, func(cl *claim) bool { return cl.member == m }); i >= 0 {
 		return all[i]
@@ -164,8 +171,8 @@ func (all claims) of(m *member) *claim {
 	return nil
 }
 
-// sentByClaimant reports whether a claim to m's name for that address is known already, and the message that is
-// being handled comes from there.
+// sentByClaimant reports whether the message being handled comes from the address at, and that
+// address is already waiting to take over m's name.
 func (c *Core) sentByClaimant(m *member, at netip.AddrPort) bool {
 	cl := c.claims.of(m)
 	return cl != nil && c.gate.Sender() == at && swim.AddrPort(cl.alive.Addr, cl.alive.Port) == at
@@ -176,14 +183,16 @@ func (cl *claim) forget(c *Core) {
 	c.claims = slices.DeleteFunc(c.claims, func(other *claim) bool { return other == cl })
 }
 
-// reserve lets a claim wait until its member has been dead for that time, or is forgotten.
+// reserve keeps the name with its dead owner until the owner has been dead for the given duration.
+// The timer fires sooner if the owner is due to be removed from the list.
 func (cl *claim) reserve(c *Core, now time.Time, dead time.Duration) {
 	wait := min(dead, c.p.GossipToDead) - c.table.StateAge(now, cl.member)
 	c.timers.Set(now, &cl.timer, now.Add(wait))
 }
 
-// onTimer handles the end of a claim: the name is free, or the claim is too old. Unless
-// Reclaim is set, the claimant is told first that the member is dead.
+// onTimer ends another address's wait for a member's name, and hands the name over if it is free.
+// Without DeadNodeReclaimTime, one step comes first: that address is sent the dead message, so that
+// it can refute and prove that it is running.
 func (cl *claim) onTimer(c *Core, now time.Time) {
 	m := cl.member
 	recentlyDead := m.State() == swim.Dead && c.table.StateAge(now, m) < c.p.GossipToDead
@@ -199,15 +208,17 @@ func (cl *claim) onTimer(c *Core, now time.Time) {
 	}
 }
 
-// sendDeadToClaimant tells the node at that address that m is dead. If it lives, it announces itself in the ack
-// of the ping behind that. Its gossip may reach nobody, because its table may be full of old addresses.
+// sendDeadToClaimant tells the node at the address at, which wants m's name, that m is dead. A ping
+// follows, so that the node can refute in its ack. Refuting by gossip might reach nobody, because
+// that node's member list may be full of old addresses.
 func (c *Core) sendDeadToClaimant(m *member, at netip.AddrPort) {
 	c.fx.Send(swim.Endpoint{Addr: at, Name: m.Name()}, appendDead(c.fx.Buf, m, c.p.Name))
 	c.fx.Attach(c.appendPing(c.fx.Buf, c.pings.newSeq(), m.Name()))
 }
 
-// ownerAnswered ends a claim to m's name because m has answered: two nodes have the name.
-// It tells m about the other one, because the operator of m should know.
+// ownerAnswered rejects another address's attempt to take m's name, because m has answered and so
+// still runs. It forwards the other node's alive message to m, so that m's operator learns of the
+// conflict too.
 func (c *Core) ownerAnswered(now time.Time, m *member) {
 	cl := c.claims.of(m)
 	if cl == nil {
@@ -221,9 +232,11 @@ func (c *Core) ownerAnswered(now time.Time, m *member) {
 	c.sendTo(m, cl.alive.Append(c.fx.Buf))
 }
 
-// nameIsFree gives the name of m, which has just died or left, to the node that claims it. If
-// m has died, the update about that has to spread first. A node whose claim has failed earlier is told, so
-// that it claims the name again: it may be the replacement of m.
+// nameIsFree is called when m has died or left, and gives m's name to the address that waits for
+// it. After a death, the dead message gets time to spread first.
+//
+// If none waits, an address that was refused earlier may be m's replacement. It is sent the dead
+// message, so that it announces itself again.
 func (c *Core) nameIsFree(now time.Time, m *member) {
 	cl := c.claims.of(m)
 	if cl == nil {
@@ -252,7 +265,8 @@ func (c *Core) moveName(now time.Time, m *member, a *wire.Alive, port uint16) {
 	c.timers.Set(now, &f.timer, now.Add(oldAddressDelay))
 }
 
-// replace makes a record m's, whatever incarnation and address m has had, and ends all claims to the name.
+// replace overwrites m with the alive message a, whatever m's incarnation and address. It drops any
+// pending attempt to take over the name.
 func (c *Core) replace(now time.Time, m *member, a *wire.Alive, port uint16) {
 	if to := swim.AddrPort(a.Addr, port); to != m.Addr() {
 		c.traceMove(m, m.Addr(), to)
@@ -268,7 +282,7 @@ func (c *Core) traceMove(m *member, from, to netip.AddrPort) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceReclaimed, Node: m.Name(), From: from.String(), To: to.String()})
 }
 
-// conflict tells users that a second address claims m's name.
+// conflict tells users that a node at a second address uses m's name.
 func (c *Core) conflict(m *member, a *wire.Alive, port uint16) {
 	other := &swim.Node{Name: m.Name(), Addr: slices.Clone(a.Addr), Port: port, Meta: slices.Clone(a.Meta)}
 	c.fx.Notices = append(c.fx.Notices, swim.Notice{Kind: swim.NoticeConflict, Node: m.Record(), Other: other})

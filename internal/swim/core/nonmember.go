@@ -9,30 +9,32 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// One forged packet can announce members at the address of a third party. So a member that this
-// node knows only from other members, or that has moved to another address, is unheard at first: as
-// far as this node knows, no member has had an answer from that address. An unheard member gets
-// pings, because these are short, and nothing else: no gossip, no helpers, no push/pull and no
-// final probe, and no search when it is dead. A probe still tries a stream before the first
-// accusation, because a firewall may drop UDP. A member becomes heard in three ways:
+// One forged packet can announce members at the address of a third party, and the whole cluster
+// would then send traffic there. To prevent that, a member starts out unverified if this node knows
+// it only from other members, or if it has moved to another address.
 //
-//   - The member answers this node. When this node would send it gossip for the first time,
-//     it sends a ping instead, and the gossip as soon as the ack arrives. So a newcomer gets
-//     its updates one round trip later.
-//   - A packet about the member comes from the member's own address. To forge that, a
-//     non-member has to send a packet to each node that is to believe it. See takesOnTrust.
-//   - The member stays alive for verifiedAfter rounds of probes, because other members would
-//     have accused it if it did not answer them.
+// An unverified member gets only pings, because these are short. It gets no gossip, indirect pings
+// or push/pull. It also gets no final probe (the last ping before it is declared dead), and no
+// attempts to reconnect afterwards. A probe still tries TCP before it suspects the member, because
+// a firewall may drop UDP. A member becomes verified in one of three ways:
 //
-// A node that is still starting counts all members as heard, because in a cluster that starts
-// all at once every member is a newcomer. Some members from push/pulls count as heard too: see
-// verifiedByMerge.
+//   - It answers this node. Instead of the first gossip packet, this node sends a ping, and the
+//     gossip follows as soon as the ack arrives. So a new member gets its updates one round trip
+//     later.
+//   - A packet about the member comes from the member's own address. To forge that, an attacker has
+//     to send a packet to each node separately.
+//   - It stays alive for verifiedAfter probe rounds. Other members would have suspected it if it
+//     did not answer them.
+//
+// A node that has just started treats all members as verified, because in a cluster that starts all
+// at once, every member is new. Some members from push/pulls are verified at once too
+// (verifiedByMerge).
 
-// verifiedAfter is the number of rounds of probes after which a member counts as heard, and of
-// probe intervals after which a node has no longer just started.
+// A member that stays alive for verifiedAfter probe intervals is assumed to be real, not forged. A
+// node also counts as "just started" for that long.
 const verifiedAfter = 10
 
-// isVerified reports whether m has answered a member, as far as this node can tell.
+// isVerified reports whether m's address is known to belong to a real member, and is not forged.
 func (c *Core) isVerified(now time.Time, m *member) bool {
 	if m.Local == nil || !keptDetails(m).unverified {
 		return true
@@ -40,20 +42,20 @@ func (c *Core) isVerified(now time.Time, m *member) bool {
 	if m.State() != swim.Alive || c.p.ProbeInterval <= 0 {
 		return false
 	}
-	// In each ProbeInterval every member probes another one. Invented members probe nobody, so
-	// a round takes longer if there are many.
+	// Wait until other members have probably probed m. Forged members send no probes, so the wait
+	// grows with the share of members that may be forged.
 	rounds := verifiedAfter * c.table.Len() / max(1, c.table.Len()-c.unverified)
 	return c.table.StateAge(now, m) > time.Duration(rounds)*c.p.ProbeInterval
 }
 
-// verifiedCount is the last count of verifiedMembers.
+// verifiedCount caches the result of verifiedMembers.
 type verifiedCount struct {
 	at      time.Time
 	members int
 }
 
-// verifiedMembers returns how many members are alive or suspect, and heard. The number may be a
-// second old, because counting reads the whole table.
+// verifiedMembers counts the alive and suspect members whose addresses are known to be real.
+// Counting reads the whole member list, so the result is cached for a second.
 func (c *Core) verifiedMembers(now time.Time) int {
 	if c.unverified == 0 {
 		return c.table.Live()
@@ -69,14 +71,14 @@ func (c *Core) verifiedMembers(now time.Time) int {
 	return c.verifiedCount.members
 }
 
-// justStarted reports whether this node has not run for long.
+// justStarted reports whether this node has run for at most verifiedAfter probe intervals.
 func (c *Core) justStarted(now time.Time) bool {
 	return now.Sub(c.table.Epoch()) <= verifiedAfter*c.p.ProbeInterval
 }
 
-// verifiedByMerge reports whether a push/pull shows that a new member is not invented: this node
-// has asked for the table in order to join, or the member is on the host at the other
-// end of the stream. Some transports do not know that host. Then every member counts.
+// verifiedByMerge reports whether the push/pull being merged is enough to trust the address of the
+// new member n. One of these must hold: this node requested the list to join, n is on the host that
+// sent the list, or the transport cannot identify that host.
 func (c *Core) verifiedByMerge(now time.Time, n *swim.Record) bool {
 	if !c.merge.running {
 		return false
@@ -88,19 +90,20 @@ func (c *Core) verifiedByMerge(now time.Time, n *swim.Record) bool {
 	return o.host == n.AddrPort().Addr() && c.takesOnTrust(now, n.Name)
 }
 
-// takesOnTrust reports whether a member counts as heard because its own host has announced it, and counts that
-// member. It returns false for the name of a lost member, because the search for that member would end.
+// takesOnTrust reports whether to trust a member's address just because its own host has announced
+// it. Such trust is rate-limited, and the call counts against the limit. A dead member that this
+// node tries to reconnect to is never trusted this way, because that would end the attempts.
 func (c *Core) takesOnTrust(now time.Time, name string) bool {
 	return !c.heal.Reconnects(name) && c.gate.Trusts(now)
 }
 
-// setUnverified marks m as unheard or as heard.
+// setUnverified records whether m's address may be forged, and updates the count of such members.
 func (c *Core) setUnverified(m *member, unverified bool) {
 	if detailsOf(m).unverified == unverified {
 		return
 	}
 	if unverified && m.Local == nil {
-		m.Local = c.unverifiedDetails // saves an allocation for each newcomer
+		m.Local = c.unverifiedDetails // saves an allocation for each new member
 	} else {
 		editDetails(m, func(r details) details { r.unverified, r.pinged = unverified, false; return r })
 	}
@@ -110,12 +113,13 @@ func (c *Core) setUnverified(m *member, unverified bool) {
 	}
 	c.unverified--
 	if sp := detailsOf(m).suspicion; sp != nil {
-		sp.spared = 0 // see beginSuspicion
+		// m is real, so it now gets a last ping before it is declared dead.
+		sp.spared = 0
 	}
 }
 
-// verifyBySource notes that a packet came from an address, and was about the member with that name
-// or sent in its name.
+// verifyBySource accepts the named member's address as real if a packet about the member, or in its
+// name, came from that address.
 func (c *Core) verifyBySource(now time.Time, from *swim.Endpoint, name []byte) {
 	if c.unverified == 0 {
 		return
@@ -129,8 +133,8 @@ func (c *Core) verifyBySource(now time.Time, from *swim.Endpoint, name []byte) {
 	}
 }
 
-// verifyByAck notes that m has answered this node. If m was unheard, it gets the gossip that
-// waited for the answer.
+// verifyByAck accepts m's address as real, because m has answered this node. It then sends m the
+// gossip that was withheld until now.
 func (c *Core) verifyByAck(m *member) {
 	if !detailsOf(m).unverified {
 		return
@@ -144,24 +148,26 @@ func (c *Core) verifyByAck(m *member) {
 	}
 }
 
-// mayPingUnverified reports whether an unheard member gets one ping before it is removed. Usually gossip
-// tells it of the accusation and brings its refutation, but not while gossip is behind. Invented members
-// can cause that. So each host gets few such pings.
+// mayPingUnverified reports whether to ping a member whose address may be forged before removing
+// it. Normally gossip gives it the chance to refute, so the ping is sent only while gossip has a
+// backlog. Forged members can cause a backlog, so the pings per host are limited.
 func (c *Core) mayPingUnverified(now time.Time, m *member) bool {
 	return c.gate.MayAskHost(now, m.Addr().Addr(), c.gossipIsBehind())
 }
 
-// mayAsk reports whether m may get a question now, and counts it.
+// mayAsk rate-limits the packets that other nodes' messages make this node send. It reports whether
+// one may go to m now, and counts it.
 func (c *Core) mayAsk(now time.Time, m *member) bool { return c.gate.MayAsk(now, c.isVerified(now, m)) }
 
-// updateFromNonMember counts an update that is not believed because of the host that it came from.
-// That host may be a member too, which this node does not know yet: when many nodes join at
-// the same moment, or when this node has lost all others. So this node reads the other table,
-// and exchanges tables if it is that of its own cluster. It tells the host nothing before that,
-// because the sender of a packet can be forged.
+// updateFromNonMember drops an alive message because it came from an unknown host. That host may
+// still be a member that this node does not know yet, for example when many nodes join at once, or
+// when this node has lost all others. So this node reads the host's member list, and does a
+// push/pull if the list belongs to its own cluster. It reveals nothing before that, because a
+// packet's source can be forged.
 //
-// A packet does not name its sender. So with RequiresNames this node can dial the sender only if the update
-// is about the sender itself. Otherwise it reads the table of a member, which may know the sender.
+// A packet does not name its sender. So with RequiresNames, this node can dial the sender only if
+// the update is about the sender itself. Otherwise it reads the list of a member, which may know
+// the sender.
 func (c *Core) updateFromNonMember(now time.Time, a *wire.Alive) {
 	c.dropped(reason.NotMember)
 	if !c.mayAskNonMember(now) {

@@ -8,17 +8,18 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/damping"
 )
 
-// Some members are hidden from users: events and the list of members leave them out. The
-// protocol treats a hidden member like any other: it is probed and gets gossip. There are
-// three reasons to hide a member:
+// Some members are hidden from users: events and Members leave them out. The protocol treats a
+// hidden member like any other: it is probed and gets gossip. There are three reasons to hide a
+// member:
 //
-//	held         the member failed several times within minutes. After its return it is
-//	             hidden until it has stayed for some time: see package damping.
-//	lossy        the member loses most of its packets: see package loss.
-//	newcomer     Config.ConfirmNewcomers is set, and the member has not answered a ping
+//	held         the member has failed several times within minutes. After its return it is
+//	             hidden until it has stayed up for some time (package damping).
+//	lossy        the member loses most of its packets (package loss).
+//	new          Config.ConfirmNewcomers is set, and the member has not answered a ping
 //	             of this node yet.
 
-// forgive drops the penalty of a name. A member that leaves in good order does not flap.
+// forgive forgets the named member's past failures and packet loss, because a member that leaves on
+// purpose is not faulty.
 func (c *Core) forgive(name string) {
 	c.endHold(name)
 	c.damping.Forgive(name)
@@ -31,17 +32,20 @@ func (c *Core) endHold(name string) {
 	}
 }
 
-// countDeath raises the penalty of a member that has just died.
+// countDeath records a member's death, so that a member that keeps failing can be hidden from
+// users.
 func (c *Core) countDeath(now time.Time, name string, crashed bool) {
-	c.endHold(name) // a dead member is not shown
-	// Users have seen no flap of a lossy member, and a hold would outlast its repair.
+	c.endHold(name) // a dead member must not be reported as joined when its timer fires
+	// Do not count the death if packet loss already hides the member from users. They have not seen
+	// it fail, and a penalty would keep it hidden after the loss has ended.
 	if c.loss.Hides(name).Percent == 0 {
 		c.damping.Died(now, name, crashed, c.health.Isolated())
 	}
 }
 
-// hideIfUnproven hides a member that has just joined or returned, if there is a reason to.
-// The caller has not told users about m yet.
+// hideIfUnproven decides whether to keep a joining or returning member out of users' events and
+// lists. It hides a member that keeps failing, loses packets, or must answer a ping first. Call it
+// before telling users about m.
 func (c *Core) hideIfUnproven(now time.Time, m *member) {
 	if m == c.self {
 		return
@@ -56,17 +60,19 @@ func (c *Core) hideIfUnproven(now time.Time, m *member) {
 			return
 		}
 	}
-	mustAnswerFirst := c.p.ConfirmNewcomers && c.p.ProbeInterval > 0 // without probes, one lost ping would hide m for ever
+	// Require an answer only if probes are on. Otherwise one lost ping would hide m from users for
+	// ever.
+	mustAnswerFirst := c.p.ConfirmNewcomers && c.p.ProbeInterval > 0
 	if c.isLossy(m) || mustAnswerFirst {
 		editDetails(m, func(r details) details { r.hidden = true; return r })
 	}
 }
 
-// holdTimer handles the timer of a member that is hidden because it flaps.
+// holdTimer ends the time for which a member that keeps failing is hidden from users.
 type holdTimer struct{ flap *damping.Flap[timerHandler] }
 
-// onTimer shows a member at the end of its hold. If the member is suspect at that
-// moment, it is held for as long again.
+// onTimer tells users about a member that was hidden because it kept failing. If the member is
+// suspect now, it stays hidden for another period.
 func (t holdTimer) onTimer(c *Core, now time.Time) {
 	f := t.flap
 	m := c.table.Named(f.Name)
@@ -81,7 +87,7 @@ func (t holdTimer) onTimer(c *Core, now time.Time) {
 	c.show(m)
 }
 
-// awaitsAnswer reports whether users will see m as soon as m answers a ping of this node.
+// awaitsAnswer reports whether m is hidden from users only because it has not answered a ping yet.
 func (c *Core) awaitsAnswer(m *member) bool {
 	if !detailsOf(m).hidden || m.Gone() {
 		return false
@@ -90,21 +96,22 @@ func (c *Core) awaitsAnswer(m *member) bool {
 	return !heldDown && !c.isLossy(m)
 }
 
-// probeNewMember probes m if m is hidden until it answers. Otherwise m would wait for its
-// turn in the round of probes, which takes minutes in a large cluster.
+// probeNewMember probes m at once if users must not see m until it has answered. The regular probe
+// could be minutes away in a large cluster.
 func (c *Core) probeNewMember(now time.Time, m *member) {
 	if c.awaitsAnswer(m) && detailsOf(m).probe == nil {
 		c.startProbe(now, m)
 	}
 }
 
-// show tells users about a member that was hidden.
+// show sends users the join event that was withheld for m.
 func (c *Core) show(m *member) {
 	editDetails(m, func(r details) details { r.hidden = false; return r })
 	c.notify(swim.NoticeJoin, m, nil)
 }
 
-// notifyLeave tells users that gone replaces was, unless m is hidden: then they were never told that m had joined.
+// notifyLeave queues the leave event for m. was and gone are m's data before and after the change.
+// Users get no event if they were never told that m had joined.
 func (c *Core) notifyLeave(now time.Time, m *member, gone, was *swim.Record) {
 	c.fx.Records = append(c.fx.Records, m.Record())
 	if detailsOf(m).hidden {
@@ -115,14 +122,15 @@ func (c *Core) notifyLeave(now time.Time, m *member, gone, was *swim.Record) {
 	c.fx.Notices = append(c.fx.Notices, swim.Notice{Kind: swim.NoticeLeave, Node: gone, Was: was, Why: &why})
 }
 
-// asDead returns the record for the leave event of a member that stays in the table.
+// asDead returns a copy of r in the state dead. It is for leave events about a member that still
+// runs, but has moved or is being hidden from users.
 func asDead(r *swim.Record) *swim.Record {
 	dead := r.Copy()
 	dead.State = swim.Dead
 	return dead
 }
 
-// recordEvidence adds a piece of evidence about m.
+// recordEvidence adds an event to the history of m that Explain shows.
 func (c *Core) recordEvidence(now time.Time, m *member, e swim.Evidence) {
 	e.At = now
 	h := editHistory(m)
@@ -141,17 +149,17 @@ func (c *Core) recordEvidence(now time.Time, m *member, e swim.Evidence) {
 }
 
 const (
-	// maxEvidence is how many pieces are kept about one member. The oldest goes first,
-	// because the last minutes explain a verdict.
+	// maxEvidence is how many events are kept about one member. The oldest is dropped first,
+	// because the last minutes explain a death.
 	maxEvidence = 32
 
-	// maxExplained is how many members may have evidence. Beyond that, the member whose
-	// first piece is the oldest loses its evidence.
-	// A piece takes 72 bytes, so all evidence takes 9.4 MB at most, plus the names in it.
+	// maxExplained limits the number of members for which Explain keeps events. At the limit, the
+	// member that has been tracked longest loses its events. At 72 bytes each, all events take at
+	// most 9.4 MB, plus names.
 	maxExplained = 4096
 )
 
-// Explain returns what is known about a member, or false if it is not in the table.
+// Explain returns why the named member is in its state, or false if it is not in the member list.
 func (c *Core) Explain(now time.Time, name string) (swim.Explanation, bool) {
 	m := c.table.Named(name)
 	if m == nil {
@@ -159,7 +167,9 @@ func (c *Core) Explain(now time.Time, name string) (swim.Explanation, bool) {
 	}
 	why := c.explanation(now, m)
 	for _, e := range why.Evidence {
-		if m == c.self && !c.leaving && e.Kind == swim.EvidenceDeclared { // for the others it has been alive only since then
+		// If another member declared this node dead, report it as alive only since then, as the
+		// others see it.
+		if m == c.self && !c.leaving && e.Kind == swim.EvidenceDeclared {
 			why.Since = e.At
 		}
 	}
@@ -168,7 +178,7 @@ func (c *Core) Explain(now time.Time, name string) (swim.Explanation, bool) {
 	return why, true
 }
 
-// explanation returns what Explain does, without HeldUntil and Penalty.
+// explanation returns the result of Explain, without HeldUntil and Penalty.
 func (c *Core) explanation(now time.Time, m *member) swim.Explanation {
 	report := c.loss.Hides(m.Name())
 	return swim.Explanation{

@@ -8,35 +8,36 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// oldAddressCheck finds out whether the former owner of a name is back. It begins when the name
-// moves to another address. A few members ping the old address, with pauses that double, and each
-// member does so when that address claims the name. The check ends when the former owner answers
-// and gets its name back, when the name moves again or is removed, or after oldAddressRounds.
-// Nobody pings an owner that has left.
+// oldAddressCheck pings a name's old address after the name has moved, because the former owner may
+// only have been cut off. A few members ping it at intervals that double. Every member pings it
+// when that address announces the name again. An owner that has left is not pinged.
+//
+// The check ends when the former owner answers and gets its name back, when the name moves again or
+// is removed, or after oldAddressRounds.
 type oldAddressCheck struct {
 	acksOnly
 	ping
-	member *member // the present owner
+	member *member // the member that has the name now
 	node   *swim.Node
-	key    []byte      // its public key, or nil; the address may belong to a liar by now
-	left   bool        // it gave the name up, so it is not asked, and has no better claim than others
-	asked  int         // how often it was due to be asked
-	pinged time.Time   // when the last ping to it was sent
-	claim  *wire.Alive // its claim to the name, or nil
+	key    []byte      // the former owner's key, or nil; guards against reuse of its address
+	left   bool        // the former owner left on purpose, and has no right to the name
+	asked  int         // rounds so far, whether or not this node sent a ping
+	pinged time.Time   // when the last ping was sent
+	claim  *wire.Alive // the former owner's newest alive message, or nil
 }
 
 const (
-	// A former owner is asked oldAddressRounds times whether it is back. The first pause is
-	// oldAddressDelay, and each further one twice as long: after 5 s, 15 s, 35 s, ... 315 s.
+	// After a name has moved, its old address is pinged in oldAddressRounds rounds. The delay
+	// starts at oldAddressDelay and doubles: the rounds are at 5 s, 15 s, 35 s, ... 315 s.
 	oldAddressDelay  = 5 * time.Second
 	oldAddressRounds = 6
 
-	// oldAddressCheckers is how many members, on average, ask it each time.
+	// oldAddressCheckers is how many members, on average, send a ping in each round.
 	oldAddressCheckers = 3
 )
 
-// oldAddressCheckAt returns the check of the former owner of m's name if that owner had this
-// address, or nil.
+// oldAddressCheckAt returns m's oldAddressCheck if m's name has moved away from the address at.
+// Otherwise it returns nil.
 func oldAddressCheckAt(m *member, at netip.AddrPort) *oldAddressCheck {
 	if f := historyOf(m).oldAddressCheck; f != nil && f.node.AddrPort() == at {
 		return f
@@ -44,7 +45,7 @@ func oldAddressCheckAt(m *member, at netip.AddrPort) *oldAddressCheck {
 	return nil
 }
 
-// onTimer asks the former owner again, or forgets it.
+// onTimer runs the next round of pings to the former owner, or ends the check after the last one.
 func (f *oldAddressCheck) onTimer(c *Core, now time.Time) {
 	if f.asked == oldAddressRounds {
 		c.endOldAddressCheck(f.member)
@@ -57,16 +58,16 @@ func (f *oldAddressCheck) onTimer(c *Core, now time.Time) {
 	}
 }
 
-// send pings the former owner by its name, because the address may belong to another
-// node by now.
+// send pings the former owner. The ping includes the name, because the address may belong to
+// another node by now.
 func (f *oldAddressCheck) send(c *Core, now time.Time) {
 	c.begin(&f.ping, f)
 	f.pinged = now
 	c.sendPing(f.node, f.seq)
 }
 
-// handleClaim handles the former owner's claim to the name. A forged claim must not take
-// the name from the present owner, so the former owner has to answer a ping.
+// handleClaim handles an alive message in which the former owner wants its name back. The message
+// may be forged, so the old address must answer a ping first.
 func (f *oldAddressCheck) handleClaim(c *Core, now time.Time, a *wire.Alive, port uint16) {
 	if f.claim == nil || a.Incarnation > f.claim.Incarnation {
 		cloned := cloneAlive(a, port)
@@ -77,8 +78,9 @@ func (f *oldAddressCheck) handleClaim(c *Core, now time.Time, a *wire.Alive, por
 	}
 }
 
-// onAck handles an ack of the former owner. If it has not claimed the name yet, it
-// may not know that it was declared dead. This node tells it, and it refutes.
+// onAck handles an ack from the name's old address. The former owner gets the name back if its
+// alive message overrides the current owner's. Otherwise it may not know that it was declared dead,
+// so it is sent the dead message to refute.
 func (f *oldAddressCheck) onAck(c *Core, now time.Time, in *swim.Message) {
 	c.awaited.forget(in.Ack.SeqNo, f)
 	m, a := f.member, f.claim

@@ -8,38 +8,39 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// ownLeave delivers the leave message of this node. It begins after Leave, and sends the message
-// with a ping to a few members and, in a small cluster, without one to the rest. The wait ends when
-// all pings are answered. It has no timer, because gossip completes the same ticket. Until one ping
-// is answered, repeatOwnUpdate sends more.
+// ownLeave delivers this node's leave message. A few members get it with a ping, and in a small
+// cluster the rest get it without one. The caller's wait ends when all pings are answered, or when
+// gossip has sent the message, so no timer is needed. Until the first ack, repeatOwnUpdate sends
+// more pings.
 type ownLeave struct {
 	acksOnly
 	wait       swim.Ticket
 	sent       time.Time
-	unanswered int  // pings
-	acked      bool // one of them has been answered
+	unanswered int  // number of pings without an ack
+	acked      bool // at least one ping has been answered
 
-	// See AwaitRemoval.
+	// The state of AwaitRemoval, which waits until no member lists this node.
 	removal    swim.Ticket
-	questioned time.Time // when a packet last brought this node its own leave message
-	listers    []*member // the members that may still list this node; nil if they are too many to track
+	questioned time.Time // when a member last sent the leave message back for confirmation
+	listers    []*member // members that may still list this node; nil if too many to track
 }
 
-// leavePings is how many members are told directly that this node leaves. If all of them
-// confirm it, the update reaches every member without further help from this node.
+// leavePings is how many members get the leave message together with a ping. If all of them answer,
+// the update reaches every member without further help from this node.
 const leavePings = 3
 
-// sendLeave pings a few members with the message that this node leaves, because their acks
-// show that it has arrived. A program often ends as soon as Leave returns, and then no member would repeat
-// a message that the network has lost.
+// sendLeave sends the leave message with a ping to a few members, whose acks show that it has
+// arrived. A program often ends as soon as Leave returns, and then nobody would repeat a lost
+// message.
 //
-// If this node has only just joined, these members may not know it yet, and would ignore
-// its leave message. So the packet first says that this node is alive, if there is room.
+// If this node has only just joined, these members may not know it yet, and would ignore its leave
+// message. So the packet also carries this node's alive message, if there is room.
 func (c *Core) sendLeave(now time.Time, wait swim.Ticket) {
 	var pinged []*member
 	isAlive := func(m *member) bool { return m != c.self && m.State() == swim.Alive }
 	if c.p.Identity.On {
-		// Members with a key come first, because v0.7.0 would pass the leave message on without its signature.
+		// Prefer members with a key, because hashicorp/memberlist would forward the leave message
+		// without its signature.
 		pinged = slices.Clone(c.choose(leavePings, func(m *member) bool { return isAlive(m) && c.keyed(m) }))
 	}
 	pinged = append(pinged, c.choose(leavePings-len(pinged), func(m *member) bool { return isAlive(m) && !c.keyed(m) })...)
@@ -65,10 +66,10 @@ func (f *ownLeave) pingWithLeave(c *Core, m *member) {
 	c.fx.Attach(append(c.fx.Buf, dead...))
 }
 
-// onAck handles the answer of a member that sendLeave has told.
+// onAck handles the ack of a member that got the leave message with a ping.
 func (f *ownLeave) onAck(c *Core, _ time.Time, in *swim.Message) {
 	delete(c.awaited, in.Ack.SeqNo)
-	c.rtt.Observe(in.Received.Sub(f.sent)) // for DeliveryTime, in a node that has not probed yet
+	c.rtt.Observe(in.Received.Sub(f.sent)) // DeliveryTime needs this if no probe has run yet
 	f.acked = true
 	f.unanswered--
 	if f.unanswered == 0 {
@@ -78,7 +79,8 @@ func (f *ownLeave) onAck(c *Core, _ time.Time, in *swim.Message) {
 
 func (f *ownLeave) count(*waits, uint32) {}
 
-// sendToRest sends the leave message to the members that sendLeave has not told.
+// sendToRest sends the leave message to the members that sendLeave has not pinged, if the cluster
+// is small.
 func (f *ownLeave) sendToRest(c *Core, pinged []*member) {
 	if c.table.Live() <= leaveDirect {
 		f.listers = slices.DeleteFunc(slices.Clone(c.table.All()), (*member).Gone)
@@ -94,7 +96,7 @@ func (f *ownLeave) sendToListers(c *Core, except []*member) {
 	}
 }
 
-// sendToNewMember sends the leave message to a member that this node has learned of after sendToRest.
+// sendToNewMember sends the leave message to a member that this node has learned of while leaving.
 func (f *ownLeave) sendToNewMember(c *Core, m *member) {
 	if f.listers != nil && len(f.listers) < leaveDirect {
 		f.listers = append(f.listers, m)
@@ -102,7 +104,8 @@ func (f *ownLeave) sendToNewMember(c *Core, m *member) {
 	}
 }
 
-// pingedBy notes that m has got an ack with Left. That counts if the same packet brought the leave message.
+// pingedBy records that m no longer lists this leaving node. That is known if m's ping came with
+// this node's leave message: m was asking for confirmation, and the ack gives it.
 func (f *ownLeave) pingedBy(now time.Time, m *member, fx *swim.Effects) {
 	if !f.questioned.Equal(now) || f.listers == nil {
 		return

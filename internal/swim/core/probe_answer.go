@@ -9,7 +9,8 @@ import (
 
 // This file answers the pings of other members. relay.go answers their requests for indirect pings.
 
-// gotHidden is Ack.Got for a member that flap damping hides. It only goes into the status of that member.
+// gotHidden in Ack.Got tells the pinging member that this node does not report it to users, because
+// it keeps failing. That member only shows this in its status.
 const gotHidden = "hidden"
 
 // handlePing answers a ping. from is where the packet came from.
@@ -21,7 +22,7 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, ping *wire.Ping, a
 	if len(ping.Loss) > 0 {
 		c.handleLossReport(now, from, ping)
 		if ping.SeqNo == 0 {
-			return // the ping only carries the report
+			return // the ping only delivers a packet loss report, and needs no ack
 		}
 	}
 	if len(ping.Want) > 0 {
@@ -45,17 +46,17 @@ func (c *Core) handlePing(now time.Time, from *swim.Endpoint, ping *wire.Ping, a
 	d.Checksum = member.Record().ReadsChecksum()
 	c.gate.ObserveHost(now, from, d.To.Addr)
 	c.pingedByMember(now)
-	if !ping.Bare { // otherwise it is no probe, and would displace probes in the log
+	if !ping.Bare { // Bare marks pings that are not probes; keep the log for probes
 		c.logPing(now, member, ping.SeqNo)
 	}
 	c.signOfLife(now, member)
 	c.attachToAck(now, member)
 }
 
-// encodeAck appends the ack for a ping to the buffer of the effects. listed is the member that the
-// ping names as its sender, or nil.
+// encodeAck appends the ack for a ping to c.fx.Buf. listed is the member that the ping names as its
+// sender, or nil if that name is unknown.
 func (c *Core) encodeAck(now time.Time, listed *member, m *wire.Ping, payload []byte) []byte {
-	// The sender knows this node by name, but not the reverse.
+	// The sender knows this node by name, but this node does not know the sender.
 	forgotten := listed == nil && len(m.Node) > 0 && len(m.SourceNode) > 0
 	var got []byte
 	if listed != nil && detailsOf(listed).hidden && !c.damping.HeldUntil(listed.Name()).IsZero() {
@@ -72,15 +73,15 @@ func (c *Core) encodeAck(now time.Time, listed *member, m *wire.Ping, payload []
 	return wire.Ack{SeqNo: m.SeqNo, Payload: payload, Left: c.leaving, Unknown: forgotten, Got: got, Difference: difference}.Append(c.fx.Buf)
 }
 
-// attachToAck sends what a member should learn together with the ack for its ping: accusations,
-// this node's leave message or refutation, and gossip.
+// attachToAck adds messages for the pinging member to the ack: a notice that this node lists it as
+// suspect or dead, any dead message that it has requested, and this node's refutation or gossip.
 func (c *Core) attachToAck(now time.Time, member *member) {
 	c.attachStateOf(member)
 	c.answerDeadRequest(now, member)
 	if c.ownLeave != nil {
 		c.ownLeave.pingedBy(now, member, c.fx)
 	}
-	justSuspected := c.own.suspectedAt.Equal(now) // the same packet brought an accusation
+	justSuspected := c.own.suspectedAt.Equal(now) // the ping's packet also accused this node
 	if justSuspected && !c.leaving && !c.sendWhenSigned(member.Endpoint()) {
 		c.attachOrSend(member, c.appendSelf(c.fx.Buf))
 	} else if (c.gossip.Len() > 0 || c.p.UserGossip) && c.mayPiggyback(now, member) {
@@ -88,14 +89,14 @@ func (c *Core) attachToAck(now time.Time, member *member) {
 	}
 }
 
-// attachStateOf adds to the ack for m what this node believes about m, unless m is alive here.
-// So m can refute at once, even when the update about its death is no longer gossiped.
+// attachStateOf adds a suspect, dead or leave message about m to the ack for m, unless m is alive
+// here. So m can refute at once, even if that update is no longer gossiped.
 func (c *Core) attachStateOf(m *member) {
 	if !c.p.Has(swim.MechTellAccused) {
 		return
 	}
 	switch m.State() {
-	case swim.Left: // m receives no gossip, so a forged leave message would stand
+	case swim.Left: // the leave may be forged, and m gets no gossip that would tell it
 		c.fx.Attach(appendDead(c.fx.Buf, m, m.Name()))
 	case swim.Suspect:
 		c.fx.Attach(appendSuspect(c.fx.Buf, m, c.p.Name))

@@ -12,15 +12,17 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node logs its probes and the pings that it receives: one of each in a ProbeInterval, in a cluster of any
-// size. A member that draws the latency map, a collector, reads the log with pings that have the key Want.
+// A node logs its probes and the pings that it receives, which is about one of each per
+// ProbeInterval at any cluster size. A collector is a member that draws the latency map from these
+// logs. It requests a log with a ping whose Want field is set.
 
-// probeLog is the log, with the limits on received pings and on collectors.
+// probeLog records this node's probes and the pings that it receives. It also rate-limits that
+// recording, and the answers to members that request the log.
 type probeLog struct {
 	probelog.Log
 	received   rate.Limiter
 	lastPinger *member
-	lastPing   time.Time // of lastPinger
+	lastPing   time.Time // when lastPinger's ping was logged
 	collectors [maxCollectors]collector
 }
 
@@ -30,12 +32,13 @@ type collector struct {
 }
 
 const (
-	// receivedBurst is how many received pings are logged at once. Then two are logged in a ProbeInterval, so
-	// that a flood of pings shortens the history by a third at most.
+	// receivedBurst is how many received pings are logged in a burst. After that, two are logged
+	// per ProbeInterval, so that a flood of pings shortens the history by a third at most.
 	receivedBurst = 16
 
-	// An answer is up to 14 times as long as its request. So only maxCollectors members get answers at a
-	// time. Each gets answerBurst answers at once, and then one a second.
+	// An answer with the probe log is up to 14 times as long as its request, so answers are
+	// limited. Only maxCollectors members are served at a time. Each gets answerBurst answers at
+	// once, and then one a second.
 	maxCollectors = 4
 	answerBurst   = 4
 
@@ -51,7 +54,7 @@ func (l *probeLog) start(p *swim.Params, now time.Time) {
 	l.Log = probelog.New(now, records)
 }
 
-// logProbe logs the end of a probe. rtt counts only for probelog.First.
+// logProbe logs the result of a probe. The log stores rtt only if the result is probelog.First.
 func (c *Core) logProbe(now time.Time, p *probe, result probelog.Result, rtt time.Duration) {
 	c.countLoss(now, p, result)
 	value := uint8(p.seq)
@@ -79,8 +82,8 @@ func (c *Core) logPing(now time.Time, m *member, seq uint32) {
 	l.Add(now, probelog.NewRecord(m.Name(), probelog.Received, uint8(seq), c.health.Score()))
 }
 
-// handleLogRequest answers a ping with a Want. Only a member gets the log, at its known address, and only if the
-// ping came from its host. Any other sender gets a bare ack.
+// handleLogRequest answers a ping that requests the probe log. Only a member gets the log, at its
+// known address, and only if the ping came from its host. Any other sender gets an empty ack.
 func (c *Core) handleLogRequest(now time.Time, from *swim.Endpoint, ping *wire.Ping) {
 	var to swim.Endpoint
 	c.verifyBySource(now, from, ping.SourceNode)
@@ -100,8 +103,9 @@ func (c *Core) handleLogRequest(now time.Time, from *swim.Endpoint, ping *wire.P
 	c.fx.Send(to, ack.Append(c.fx.Buf)).Checksum = m != nil && m.Record().ReadsChecksum()
 }
 
-// mayCollect reports whether m may have an answer now, and counts it. A new collector can replace one that has been
-// idle for long enough to save a whole burst.
+// mayCollect reports whether the rate limit allows sending m the probe log now, and counts that
+// answer. A new requester can take the slot of one that has been idle long enough to regain its
+// whole burst.
 func (l *probeLog) mayCollect(now time.Time, m *member) bool {
 	const maxSaved = (answerBurst - 1) * time.Second
 	all := l.collectors[:]
@@ -116,8 +120,8 @@ func (l *probeLog) mayCollect(now time.Time, m *member) bool {
 	return all[i].answers.Take(now, time.Second, maxSaved)
 }
 
-// ReadLog returns the answer to an encoded probelog.Request. It returns nil if the request is malformed, or
-// the answer longer than room.
+// ReadLog returns the answer to an encoded probelog.Request. It returns nil if the request is
+// malformed, or the answer longer than room.
 func (c *Core) ReadLog(now time.Time, want []byte, room int) []byte {
 	r, err := probelog.DecodeRequest(want)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 
 // This file decides when a probe starts, and which member it probes.
 
-// probeRound probes the next member. Rounds keep to a grid of one ProbeInterval. Those
-// missed while this process did not run are left out.
+// probeRound runs once per ProbeInterval. It does some periodic upkeep, and probes the next member.
+// Rounds keep a fixed schedule, and those missed during a pause are skipped.
 func (c *Core) probeRound(now, due time.Time) {
 	if c.p.ProbeInterval <= 0 {
 		return
@@ -27,7 +27,7 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.repairBroadcasts(now)
 	c.checkSilentStale(now)
 	c.extraStarted = 0
-	if c.health.Score() > 0 && c.IsOnlySeed() { // no ack will lower the score
+	if c.health.Score() > 0 && c.IsOnlySeed() { // a lone node gets no acks to lower the score
 		c.adjustHealth(-1)
 	}
 	if n := c.heal.InPlaceOfProbe(now); n != nil {
@@ -44,7 +44,8 @@ func (c *Core) probeRound(now, due time.Time) {
 		c.startProbeWithGrace(now, m, c.health.Grace(now.Sub(due)))
 		c.roundsProbe = detailsOf(m).probe
 		if !c.isVerified(now, m) {
-			// Invented members could use up the probes, and crashes would be noticed minutes late.
+			// m may be forged, so also probe a member that is known to be real. Otherwise forged
+			// members could use up the probes, and crashes would be noticed minutes late.
 			for _, m := range c.table.Pick(1, c.rng, func(m *member) bool { return c.mayProbe(m) && c.isVerified(now, m) }) {
 				c.startProbe(now, m)
 			}
@@ -53,30 +54,32 @@ func (c *Core) probeRound(now, due time.Time) {
 	c.standIn(now)
 }
 
-// coordinatedTarget returns the member that prober has to probe in this interval, or nil
-// if there is none. In one interval all probers use the same distance: each
-// probes the member that far after it in the order of ranks. So together they probe each
-// member once. The distance follows from the wall clock.
+// coordinatedTarget returns the member that prober must probe in this interval, or nil. The goal is
+// that each member is probed exactly once per interval. So the members are sorted by a hash of
+// their names (the rank), and each probes the one at the same distance after itself. The distance
+// is derived from the wall clock.
 //
 //	           rank  0   1   2   3   4   5
 //	interval 7       └───────┴─► distance 2: 0 probes 2, 1 probes 3, ...
 //	interval 8       └───────────────┴─► distance 4
 //
-// The distance takes all n-1 values, in an order that depends only on n. So each member
-// probes every other one within n-1 intervals. This bound makes the round robin of SWIM,
-// section 4.3, unnecessary. With random targets a member would have no prober in an interval
-// with probability 1/e, and in five intervals with 0.7 %: these would be the slowest
-// detections. Nodes whose clocks or tables differ choose targets that are as good as random.
+// The distance takes all n-1 values, in an order that depends only on n. So each member probes
+// every other one within n-1 intervals, which makes the round robin of SWIM, section 4.3,
+// unnecessary. With random targets, a member would go unprobed for one interval with probability
+// 1/e, and for five intervals with 0.7 %; these would be the slowest detections. Nodes whose clocks
+// or member lists differ choose targets that are as good as random.
 //
-// Members that are gone count at first, so that the distances stay the same while members
-// leave. If the target is gone, the same rule chooses among the present members.
+// The distance is first applied to all members, including those that are gone, so that targets stay
+// the same while members leave. If the target is gone, the rule is applied again to the alive and
+// suspect members.
 func (c *Core) coordinatedTarget(now time.Time, prober *member) *member {
 	t := &c.table
 	if t.Live() < 2 || prober == nil || !c.p.Has(swim.MechCoordinated) {
 		return nil
 	}
-	// 2654435761 is prime and larger than any table. So every distance occurs once in n-1
-	// rounds, in an irregular order.
+	// Derive the distance to the target from the interval's number. The factor is a prime larger
+	// than any cluster, so among n members each distance occurs once in n-1 intervals, in an
+	// irregular order.
 	step := uint64(now.UnixNano()/int64(c.p.ProbeInterval)) * 2654435761
 	m := t.After(prober, 1+int(step%uint64(t.Len()-1)))
 	if m.Gone() {
@@ -97,12 +100,14 @@ func (c *Core) mayProbe(m *member) bool {
 	return m != c.self && !m.Gone() && detailsOf(m).probe == nil
 }
 
-// extraProbes is how many probes standIn, probeAnother and watches may start in one interval.
+// extraProbes limits the probes that this node adds to the regular one in each interval (standIn,
+// probeAnother and watches).
 const extraProbes = 2
 
-// mayProbeMore reports whether an extra probe is worth its packets. It is not if packets are being
-// lost, or acks come late. Nor is it if over a third of the members are suspect and half of all are still alive, as in a
-// partition: then few are left to find, and enough to find them.
+// mayProbeMore reports whether an extra probe is worth sending. It returns false while packets are
+// lost or acks are late. It also returns false in a likely partition, when over a third of the
+// members are suspect and at least half are alive. Few failures are then left to find, and enough
+// members look for them.
 func (c *Core) mayProbeMore(now time.Time) bool {
 	n := c.table.Len()
 	partition := c.table.Count(swim.Suspect) > max(gossip.ManySuspects, n/3) && 2*c.table.Count(swim.Alive) >= n
@@ -113,10 +118,10 @@ func (c *Core) mayProbeMore(now time.Time) bool {
 	return !losesPackets && !c.health.Overloaded()
 }
 
-// standIn takes over the probe of this node's target if that is suspect, because it may have stopped probing. If the
-// suspect's target is suspect too, standIn goes on from there. So each alive member still has exactly one alive prober.
-// Without standIn, after a fifth of the members have failed at once, one in a hundred of them would have only failed
-// probers for three intervals.
+// standIn takes over a probe from a suspect, which may have stopped probing. If this node's target
+// for the interval is suspect, it probes that suspect's target, and so on until it finds an alive
+// member. So each alive member still has exactly one alive prober. Without standIn, when a fifth of
+// the members fail at once, 1 % of the failed members would go unprobed for three intervals.
 func (c *Core) standIn(now time.Time) {
 	if !c.p.Has(swim.MechStandIn) || !c.mayProbeMore(now) {
 		return
@@ -132,12 +137,13 @@ func (c *Core) standIn(now time.Time) {
 	}
 }
 
-// standInSteps is how many suspects in a row standIn passes. Among a third of the members, 1 row in 6,000 is longer.
+// standInSteps is the longest chain of suspects that standIn follows. If a third of the members are
+// suspect, 1 chain in 6,000 is longer.
 const standInSteps = 8
 
-// probeAnother probes one more member because another has just become suspect. What takes
-// one member down (a rack, a switch, a bad release) often takes others too, and this
-// finds them sooner. See beginSuspicion for the exceptions.
+// probeAnother probes one more random member, because a member has just become suspect. The cause
+// of one failure (a rack, a switch, a bad release) often affects other members too, and the extra
+// probe finds them sooner.
 func (c *Core) probeAnother(now time.Time) {
 	if !c.p.Has(swim.MechFollowUp) || c.p.ProbeInterval <= 0 || !c.mayProbeMore(now) {
 		return
@@ -148,7 +154,8 @@ func (c *Core) probeAnother(now time.Time) {
 	}
 }
 
-// awaitsLastRound reports whether this round must start no probe, because of that of the last round.
+// awaitsLastRound reports whether to skip this interval's probe. It is skipped if the previous
+// probe's ack is not due yet, or if this node probes less often because it is overloaded.
 func (c *Core) awaitsLastRound(now time.Time) bool {
 	p := c.roundsProbe
 	backOff := c.health.BackOff()

@@ -8,8 +8,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/reconcile"
 )
 
-// pushPullRound begins a push/pull with a random member. A node that has left begins none,
-// because it gets no gossip and its table is out of date.
+// pushPullRound begins a push/pull with a random member. A node that has left begins none, because
+// it gets no gossip and its member list is out of date.
 func (c *Core) pushPullRound(now time.Time) {
 	if c.p.PushPullInterval <= 0 || c.leaving {
 		return
@@ -25,7 +25,7 @@ func (c *Core) pushPullRound(now time.Time) {
 		c.pushPullAt(now, now.Add(c.reconcile.Interval()))
 		return
 	}
-	// Dialed sets the timer again when all of these have ended. So rounds never overlap.
+	// Dialed sets the timer again when all these push/pulls have ended, so rounds never overlap.
 	for _, m := range targets {
 		c.reconcile.Opened()
 		d.To = m.Endpoint()
@@ -33,7 +33,7 @@ func (c *Core) pushPullRound(now time.Time) {
 	}
 }
 
-// pushPullTargets returns up to k random members to exchange tables with.
+// pushPullTargets returns up to k random members for a push/pull.
 func (c *Core) pushPullTargets(now time.Time, k int) []*member {
 	eligible := func(m *member) bool { return c.isUsablePeer(now, m) }
 	targets := c.choose(k, eligible)
@@ -43,24 +43,26 @@ func (c *Core) pushPullTargets(now time.Time, k int) []*member {
 	return targets
 }
 
-// isUsablePeer reports whether m is another member that can be asked for its table or for help.
+// isUsablePeer reports whether m can be asked for a push/pull or an indirect ping. It must be
+// another member, alive, with an address that is known to be real.
 func (c *Core) isUsablePeer(now time.Time, m *member) bool {
 	return m != c.self && m.State() == swim.Alive && c.isVerified(now, m)
 }
 
-// roundEnded plans the next round.
+// roundEnded schedules the next push/pull round.
 func (c *Core) roundEnded(now time.Time) {
 	c.pushPullAt(now, c.reconcile.Ended(now))
 	c.planSooner(now)
 }
 
-// pushPullAt makes the next round a regular one, at that time.
+// pushPullAt schedules the next regular push/pull for due.
 func (c *Core) pushPullAt(now, due time.Time) {
 	c.reconcile.Regular(due)
 	c.timers.Set(now, &c.rounds[roundPushPull], due)
 }
 
-// planSooner puts a round before the next one, if one is wanted and there is time for it.
+// planSooner schedules an extra push/pull before the next regular one, if package reconcile wants
+// one and there is time for it.
 func (c *Core) planSooner(now time.Time) {
 	if t := &c.rounds[roundPushPull]; t.Scheduled() {
 		if due, ok := c.reconcile.Sooner(now, t.At()); ok {
@@ -69,33 +71,36 @@ func (c *Core) planSooner(now time.Time) {
 	}
 }
 
-// expediteSync asks for rounds at that pace, and plans the first one.
+// expediteSync requests extra push/pulls at the given rate, and schedules the first one.
 func (c *Core) expediteSync(now time.Time, speed reconcile.Speed) {
 	c.reconcile.Expedite(now, speed)
 	c.planSooner(now)
 }
 
-// syncAgain schedules a second exchange soon after the first one that brought members.
+// syncAgain schedules a second push/pull soon after the first one that brought new members.
 func (c *Core) syncAgain(now time.Time) {
 	if c.rounds[roundPushPull].Scheduled() {
 		if due, ok := c.reconcile.AfterJoin(now); ok {
 			c.pushPullAt(now, due)
 		}
 	}
-	if c.reconcile.InMassJoin() { // a storm does not wait for that exchange
+	if c.reconcile.InMassJoin() { // in a mass join, an extra push/pull may be due even sooner
 		c.planSooner(now)
 	}
 }
 
-// When two clusters become one, the members of a small part hear of the other part from one node only. Most of
-// that node's gossip goes to the other part, which needs none of it, and a member that it misses would wait for its
-// next push/pull. So that node exchanges tables with some members of its own part at once.
-// Repairs take seconds, and older members make none: see TestMergerIsKnownAtOnce.
+// When two clusters merge, the members of the smaller one learn of the larger one from a single
+// node. Most of that node's gossip goes to the larger cluster, which does not need it, and a member
+// that it misses would wait for its next push/pull. So that node at once does a push/pull with some
+// members of its own former cluster. A listRepair would take seconds, and older releases start none
+// (TestMergerIsKnownAtOnce).
 
-// mergerPeers is how many members get such a push/pull. In a larger part, their gossip reaches the rest.
+// mergerPeers is how many members get a push/pull after two clusters merge. If there are more,
+// gossip from these members reaches the rest.
 const mergerPeers = 4
 
-// OwnPart returns the members for SyncAfterMerger. It must be called before the other cluster's table is merged.
+// OwnPart picks the members that will be told at once when this node's cluster merges with another
+// (SyncAfterMerger). Call it before merging the other cluster's list.
 func (c *Core) OwnPart(now time.Time) (some []swim.Endpoint) {
 	if c.p.PushPullInterval <= 0 || c.leaving || c.health.Overloaded() {
 		return nil
@@ -106,14 +111,16 @@ func (c *Core) OwnPart(now time.Time) (some []swim.Endpoint) {
 	return some
 }
 
-// SyncAfterMerger begins a push/pull with each of these members. These belong to no round, and carry no user state.
+// SyncAfterMerger tells these members that two clusters have merged, by a push/pull with each.
+// These push/pulls carry no user state, and do not affect the regular schedule.
 func (c *Core) SyncAfterMerger(now time.Time, members []swim.Endpoint) {
 	for _, to := range members {
 		c.dial(now, swim.Dial{Kind: swim.DialPushPull, To: to, Peek: true}, nil)
 	}
 }
 
-// ShareState begins a push/pull with the user state, with each of these members that can still be asked.
+// ShareState sends the program's state to the named members by push/pull. It skips members that are
+// not alive or may be forged.
 func (c *Core) ShareState(now time.Time, names []string) {
 	if c.p.PushPullInterval <= 0 || c.leaving {
 		return
@@ -125,9 +132,11 @@ func (c *Core) ShareState(now time.Time, names []string) {
 	}
 }
 
-// repairBroadcasts begins the push/pull that reconcile.Reconciler.UserStateSyncDue asks for. It belongs
-// to no round, because its partner may be cut off too. The partner's table is read first: a process
-// that has restarted there must get no user state before its Join says what to do with old events.
+// repairBroadcasts makes up for missed broadcasts with a push/pull that includes the program's
+// state, if one is due. Regular push/pulls do not wait for it, because the peer may be cut off too.
+//
+// The peer's member list is read first, to detect a restarted process. That must get no state until
+// its Join has said what to do with old events.
 func (c *Core) repairBroadcasts(now time.Time) {
 	due := c.reconcile.UserStateSyncDue(now)
 	if !due || c.leaving || c.health.Overloaded() {

@@ -7,17 +7,17 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// reachabilityCheck verifies the address of a joining node. It begins when a member that is not yet
-// verified would get gossip, and sends one ping instead. It ends with the ack, on which the member
-// gets that gossip, or after ProbeTimeout.
+// reachabilityCheck tests whether a new member's address is real before this node gossips to it. It
+// sends one ping in place of the first gossip packet. If the ack arrives within ProbeTimeout, the
+// gossip follows.
 type reachabilityCheck struct {
 	acksOnly
 	ping
 	member *member
 }
 
-// checkReachability sends an unheard member a ping. It returns false if the member has got one, or
-// is suspect and gets pings anyway.
+// checkReachability pings m to test whether its address is real. It returns false without a ping if
+// m was tested before, or is suspect and gets pings anyway.
 func (c *Core) checkReachability(now time.Time, m *member) bool {
 	if m.State() != swim.Alive || keptDetails(m).pinged {
 		return false
@@ -26,7 +26,8 @@ func (c *Core) checkReachability(now time.Time, m *member) bool {
 	g := &reachabilityCheck{member: m}
 	c.begin(&g.ping, g)
 	c.timers.Set(now, &g.timer, now.Add(c.p.ProbeTimeout))
-	// The member has just joined, so its PingDelegate may not be ready.
+	// Ask for no ack payload (Bare): the member has just joined, so its PingDelegate may not be
+	// ready.
 	c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: g.seq, Node: wire.Bytes(m.Name()), Bare: true}))
 	return true
 }

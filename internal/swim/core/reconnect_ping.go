@@ -6,9 +6,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// reconnectPing looks for a member that is gone. It begins when package heal picks that member, and
-// sends one UDP ping. It ends with the ack, which lets package heal plan a push/pull, or when the
-// next reconnectPing replaces it.
+// reconnectPing is one UDP ping that tests whether a member that is gone has returned. After an
+// ack, package heal plans a push/pull with that member. An unanswered ping is forgotten when the
+// next is sent.
 type reconnectPing struct {
 	acksOnly
 	name string

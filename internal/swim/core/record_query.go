@@ -8,37 +8,39 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A record of a member with a key is hearsay if it would change something and that key has not signed it. It
-// may be forged, or v0.7.0 has cut the signature off, or the member has restarted with another key or with none.
-// This node neither stores it nor passes it on. It asks the member at the known address:
+// A member with a key signs its record, that is, its alive message. A record that would change
+// something but lacks that signature is "hearsay". It may be forged, hashicorp/memberlist may have
+// cut the signature off, or the member may have restarted with another key or with none. This node
+// neither stores nor gossips hearsay. It asks the member at its known address:
 //
-//	ping with Ask ─┬─ ack with a signed record ► that record counts, also with another key
-//	               ├─ ack without one ─────────► the member has no key any more, and the hearsay counts
+//	ping with Ask ─┬─ ack with a signed record ► that record is accepted, even with another key
+//	               ├─ ack without one ─────────► the member has no key now; accept the hearsay
 //	               └─ no ack ──────────────────► nothing changes
 //
-// Only a node that receives the ping knows its number. So a liar cannot answer, unless it reads the member's packets.
-// It could guess one number in minutes. So an answer that takes the member's key away counts only if the next one does too.
+// Only the receiver of the ping knows its sequence number, so an attacker cannot answer unless it
+// reads the member's packets. But it could guess one number within minutes. So an answer that
+// removes or replaces the member's key is accepted only if the next answer does so too.
 
-// recordQuery asks a member for its signed record. It begins when a membership update about the
-// member lacks a valid signature, and sends up to recordQueryPings pings with Ask until one is
-// answered. It ends one ProbeTimeout after its last ping. So a member gets one such ping in that
-// time at most, and one more after an answer without its key.
+// recordQuery asks a member directly for its signed alive message, after an update about it has
+// arrived without a valid signature. It sends up to recordQueryPings pings, one per ProbeTimeout,
+// until one is answered. If the answer lacks the member's key, it asks once more to be sure. The
+// query ends one ProbeTimeout after its last ping.
 type recordQuery struct {
 	acksOnly
 	ping
 	member     *member
-	pings      int         // how many are still to be sent, unless an ack comes
-	missed     int         // how many have got no ack
-	hearsay    *wire.Alive // the last record which says that the member has no key, or nil
-	answered   bool        // see TakeAnswer
+	pings      int         // pings still to be sent, unless an ack arrives
+	missed     int         // pings that have got no ack
+	hearsay    *wire.Alive // the last unsigned alive message about the member, or nil
+	answered   bool        // an ack to the last ping has arrived
 	keyMissing bool        // the last answer lacked the member's key
 }
 
-// recordQueryPings is how many pings one doubtful record causes at most. As many follow an ack
-// without the member's key.
+// recordQueryPings is how often a member is asked for its signed alive message after an unsigned
+// one. An answer without the member's key restarts the count.
 const recordQueryPings = 3
 
-// hearsay handles a record of m that m's key has not signed.
+// hearsay handles an alive message about m that lacks m's signature: it asks m directly.
 func (c *Core) hearsay(now time.Time, m *member, a *wire.Alive) {
 	c.trace(swim.TraceEvent{Kind: swim.TraceHearsay})
 	q := c.queryRecord(now, m)
@@ -47,7 +49,8 @@ func (c *Core) hearsay(now time.Time, m *member, a *wire.Alive) {
 	}
 }
 
-// queryRecord asks m for its record, now or when the last ping to it has timed out.
+// queryRecord asks m for its signed alive message. If a request is in flight, the next follows when
+// that times out.
 func (c *Core) queryRecord(now time.Time, m *member) *recordQuery {
 	q := c.recordQueries[m]
 	if q != nil {
@@ -63,7 +66,7 @@ func (c *Core) queryRecord(now time.Time, m *member) *recordQuery {
 	return q
 }
 
-// onTimer sends the next ping, or ends the record query.
+// onTimer asks the member again, or ends the query.
 func (q *recordQuery) onTimer(c *Core, now time.Time) {
 	m := q.member
 	if q.pings == 0 || c.table.Named(m.Name()) != m {
@@ -73,8 +76,8 @@ func (q *recordQuery) onTimer(c *Core, now time.Time) {
 	}
 	q.pings--
 	c.timers.Set(now, &q.timer, now.Add(c.p.ProbeTimeout))
-	// A suspect that is heard or has a certificate is always asked, because a flood could hide its refutation
-	// otherwise. Any other suspect may be invented.
+	// Apply the rate limit, except to a suspect that is known to be real. Otherwise a flood of
+	// messages could use up the limit, and this node would never fetch that suspect's refutation.
 	exists := c.isVerified(now, m) || c.credentialOf(extendedVersions(m)).until > 0
 	if (m.State() != swim.Suspect || !exists) && !c.mayAsk(now, m) {
 		return
@@ -86,14 +89,17 @@ func (q *recordQuery) onTimer(c *Core, now time.Time) {
 	}
 	q.answered = false
 	d := c.sendTo(m, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: q.seq, Node: wire.Bytes(m.Name()), Ask: true}))
-	// v0.7.0 may have taken the member's place. q.pings cannot choose this ping, because further hearsay resets it.
+	// Send every third unanswered ping in the old encryption format, because the member may have
+	// restarted with hashicorp/memberlist. q.pings cannot count them, because each unsigned update
+	// resets it.
 	if q.missed%recordQueryPings == recordQueryPings-1 {
 		d.Sealing = swim.SealFallback
 	}
 }
 
-// TakeAnswer reports whether an ack with that number is the first answer to the last ping of a
-// record query. So the shell checks one signature for each ping at most.
+// TakeAnswer reports whether the ack with this number is the first answer to a request for a
+// member's signed alive message. The caller verifies only that answer, so each request costs at
+// most one signature check.
 func (c *Core) TakeAnswer(seq uint32) bool {
 	q, ok := c.awaited[seq].(*recordQuery)
 	ok = ok && !q.answered
@@ -103,7 +109,8 @@ func (c *Core) TakeAnswer(seq uint32) bool {
 	return ok
 }
 
-// onAck handles the ack. The shell has decoded Ack.Alive into in.Alive.
+// onAck handles the member's answer. Its alive message, if it sent one, is already decoded in
+// in.Alive.
 func (q *recordQuery) onAck(c *Core, now time.Time, in *swim.Message) {
 	m := q.member
 	a := &in.Alive
@@ -138,36 +145,41 @@ func (q *recordQuery) onAck(c *Core, now time.Time, in *swim.Message) {
 	}
 }
 
-// ownRecordShown handles the record with which m has answered a record query.
+// ownRecordShown handles the alive message that m itself has sent on request.
 func (c *Core) ownRecordShown(now time.Time, m *member, a *wire.Alive) {
 	have := c.credentialOf(extendedVersions(m))
 	got := c.credentialOf(a.Vsn)
 	switch {
-	case !got.signed: // it proves nothing
-	case have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation(): // the signed record here is as new
+	case !got.signed: // an unsigned answer proves nothing
+	// Ignore the answer if this node has a signed message that is at least as new.
+	case have.signed && have.sameKey(got) && a.Incarnation <= m.Incarnation():
 	case !c.accepts(now, a):
 	case isAsIn(m, a) && (have.key == nil || have.sameKey(got)):
 		c.addFlags(now, m, swim.FlagsOf(a.Vsn))
-		c.setVersions(now, m, a.Vsn) // nothing new for others
+		c.setVersions(now, m, a.Vsn) // store the signature; there is no news to gossip
 	default:
 		c.alive(now, m, a, a.Port)
 	}
 }
 
-// setVersions replaces m's foreign version bytes. The queue must know the new length of the update about m.
+// setVersions replaces m's stored version bytes. It queues a waiting update about m again, because
+// the queue must know the update's new length.
 func (c *Core) setVersions(now time.Time, m *member, vsn []byte) {
 	keepForeignVersions(m, vsn)
 	if e := m.Update; e != nil {
 		n := e.Value
 		if n.Kind == wire.TypeAlive {
-			n.Incarnation = m.Incarnation() // a signature is for this one, and a push/pull may have raised it
+			// The signature is for m's current incarnation, which a push/pull may have raised since
+			// the update was queued.
+			n.Incarnation = m.Incarnation()
 		}
 		c.queue(now, n, e.Transmits())
 	}
 }
 
-// answerRecordQuery answers a ping with Ask. Only members get an answer, because it is many times
-// as long as the ping. An ack without the record would say that this node has no key.
+// answerRecordQuery answers a ping that requests this node's signed alive message. Only members get
+// an answer, because it is many times as long as the ping. Others get no ack at all, because an
+// empty one would mean that this node has no key.
 func (c *Core) answerRecordQuery(from *swim.Endpoint, ping *wire.Ping) {
 	var to swim.Endpoint
 	if m := c.replyTo(&to, from, ping.SourceAddr, ping.SourcePort, ping.SourceNode); m != nil && c.self != nil {

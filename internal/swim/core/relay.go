@@ -8,21 +8,21 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// relay is an indirect ping that this node sends for another member, the requester. It begins with
-// the request, and sends one ping to the target. If the ack is late, the requester gets the nack
-// that it may have asked for. The relay ends when it forwards the ack, or when it expires.
+// relay is an indirect ping that this node sends for another member, the requester. It sends one
+// ping to the target. If the ack is late and the requester wants a nack, it sends the nack. The
+// relay ends when it forwards the ack, or when it expires.
 type relay struct {
 	acksOnly
 	ping
 	theirSeq uint32        // the requester's sequence number
 	to       swim.Endpoint // the requester
-	gossip   bool          // the answer may carry gossip: see mayPiggyback
+	gossip   bool          // the ack or nack may piggyback gossip
 	nack     bool          // the requester wants a nack, which has not been sent
 	expiry   time.Time
 }
 
-// handleIndirectPing pings a target on behalf of another node. One of the two must be in
-// the table, so that non-members cannot use this node to reach non-members.
+// handleIndirectPing pings a target on behalf of another node. The requester or the target must be
+// a known member, so that non-members cannot use this node to reach non-members.
 func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, req *wire.IndirectPing) {
 	var to swim.Endpoint
 	member := c.replyTo(&to, from, req.SourceAddr, req.SourcePort, req.SourceNode)
@@ -57,13 +57,13 @@ func (c *Core) handleIndirectPing(now time.Time, from *swim.Endpoint, req *wire.
 		due = now.Add(time.Duration(nackShare * float64(timeout)))
 	}
 	c.timers.Set(now, &r.timer, due)
-	// Only a present member at its known address gets gossip with the ping. A request can
-	// be forged, and must not make this node send more than a ping to any address.
+	// Piggyback gossip only if the target is a member at its known address. A request can be
+	// forged, and must not make this node send more than a ping to an arbitrary address.
 	c.reply(target, there && c.mayPiggyback(now, known), c.appendPing(c.fx.Buf, r.seq, target.Name))
 }
 
-// onTimer sends the nack, if the requester wants one. The relay goes on until it
-// expires, because an ack is still worth forwarding.
+// onTimer sends the nack if one is due, and otherwise ends the relay. After a nack the relay goes
+// on until it expires, because a late ack is still worth forwarding.
 func (r *relay) onTimer(c *Core, now time.Time) {
 	if !r.nack {
 		r.end(c)
@@ -87,9 +87,10 @@ func (r *relay) onAck(c *Core, _ time.Time, _ *swim.Message) {
 
 func (r *relay) count(w *waits, _ uint32) { w.relays++ }
 
-// nackShare is the part of ProbeTimeout after which a helper without an ack sends a nack,
-// so that the nack arrives in time (Lifeguard, section IV-A, also uses 80 %).
+// nackShare is the fraction of the target's ack timeout (at most ProbeTimeout) after which a relay
+// sends its nack, so that the nack arrives in time. Lifeguard, section IV-A, also uses 80 %.
 const nackShare = 0.8
 
-// maxRelays bounds the indirect pings in progress for others. Each lasts one ProbeTimeout, or a ProbeInterval for a slow target.
+// maxRelays bounds the indirect pings in progress for others. Each lasts one ProbeTimeout, or a
+// ProbeInterval for a slow target.
 const maxRelays = 1024

@@ -7,10 +7,12 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The shell encrypts. This file has what it needs from the table for version 2 of the encryption: which
-// members have asked for it, and where to answer a packet that may be a recording.
+// The shell does all encryption ("sealing"). This file answers the questions of encryption version
+// 2 that need the member list: which members have asked for that version, and how to answer a
+// packet that may be a replay.
 
-// ChooseSealings decides on version 2 for the pending datagrams to members that have asked for it.
+// ChooseSealings selects encryption version 2 for the pending datagrams to members that have asked
+// for it.
 func (c *Core) ChooseSealings() {
 	for i := range c.fx.Datagrams {
 		d := &c.fx.Datagrams[i]
@@ -23,8 +25,9 @@ func (c *Core) ChooseSealings() {
 	}
 }
 
-// SealingFor returns the version that a node has asked for. An unknown node gets version 2 if all
-// members have asked for it, because from then on a node may require it.
+// SealingFor returns the encryption version to use for a node. A member gets version 2 if it has
+// asked for it. An unknown node gets version 2 once all members have asked for it, because it may
+// then reject version 1.
 func (c *Core) SealingFor(to swim.Endpoint) swim.Sealing {
 	asked := c.table.All()
 	if m := c.table.Named(to.Name); m != nil && !m.Gone() {
@@ -40,13 +43,15 @@ func (c *Core) SealingFor(to swim.Endpoint) swim.Sealing {
 	return swim.SealNew
 }
 
-// sealingHintInterval is the least time between two acks in version 1 that carry this node's record. The ping may be a
-// recording, and the record is much longer than the ping.
+// A member that pings in encryption version 1 may not know that this node reads version 2, so the
+// ack carries this node's alive message. That happens at most once per sealingHintInterval, because
+// the ping may be a replay and the answer is much longer.
 const sealingHintInterval = 100 * time.Millisecond
 
-// HandleUnproven handles a ping or an ack that may be a recording, and returns where its sender can be
-// reached. A ping gets an ack, and changes nothing. An ack in version 2 counts if this node waits for
-// its number, which is random. m.Dead is set if the sender's leave message follows the ping.
+// HandleUnproven handles a ping or an ack that may be a replay, and returns where its sender can be
+// reached. A ping gets an ack, but changes no state. An ack in encryption version 2 is accepted if
+// this node waits for its sequence number, which is random. m.Dead is set if the sender's leave
+// message follows the ping.
 func (c *Core) HandleUnproven(now time.Time, m *swim.Message) (sender swim.Endpoint) {
 	ackWithoutRecord := m.Type == wire.TypeAck && m.Ack.Alive == nil
 	if ackWithoutRecord && m.Sealing == swim.SealNew && c.awaited[m.Ack.SeqNo] != nil {
@@ -62,24 +67,27 @@ func (c *Core) HandleUnproven(now time.Time, m *swim.Message) (sender swim.Endpo
 	}
 	member := c.replyTo(&sender, &m.From, ping.SourceAddr, ping.SourcePort, ping.SourceNode)
 	if len(ping.Want) > 0 || ping.Ask {
-		return sender // a bare ack would say that this node keeps no log, or has no key
+		return sender // no ack: an empty one would mean "no probe log" or "no key"
 	}
 	if len(m.Dead.Node) > 0 {
-		return sender // an ack would say that this node has used the leave message, and the sender would end before its proof
+		// Send no ack. The leaving sender would assume that its leave message was applied, and exit
+		// before it has proved that the message is no replay.
+		return sender
 	}
 	c.fx.Send(sender, wire.Ack{SeqNo: ping.SeqNo, Left: c.leaving}.Append(c.fx.Buf)).Sealing = m.Sealing
 	memberSealsOld := m.Sealing == swim.SealOld && member != nil
 	maySendRecord := c.self != nil && !c.leaving && now.Sub(c.own.sealingHintAt) >= sealingHintInterval
 	if memberSealsOld && maySendRecord {
 		c.own.sealingHintAt = now
-		c.attachOrSend(member, c.appendSelf(c.fx.Buf)) // the member may have missed FlagSeal2
+		c.attachOrSend(member, c.appendSelf(c.fx.Buf)) // tell it that this node reads version 2
 	}
 	return sender
 }
 
-// IsTimeless reports whether a recording of the message could do no harm, because members have keys. That holds for a
-// member's newer record with its signature, and for a new accusation of this node. So members can still refute while a
-// holder of the cluster's key makes their packets look like recordings. The signature need not be checked yet.
+// IsTimeless reports whether the message is harmless even as a replay, when members sign their
+// updates. Two kinds are: a member's newer signed alive message, and a suspect or dead message that
+// this node has yet to refute. Accepting these lets members refute even while an attacker with the
+// cluster's key makes their packets look like replays. The signature may be checked later.
 func (c *Core) IsTimeless(in *swim.Message) bool {
 	switch in.Type {
 	case wire.TypeSuspect:
@@ -96,7 +104,7 @@ func (c *Core) IsTimeless(in *swim.Message) bool {
 	return newerAtItsAddress && c.credentialOf(a.Vsn).signedBy(c.KeyOf(m.Name()))
 }
 
-// Challenge asks a node for a packet that is certainly new.
+// Challenge asks a node for a packet that cannot be a replay.
 func (c *Core) Challenge(to swim.Endpoint) {
 	if to.Name == "" && c.p.RequiresNames {
 		for _, m := range c.table.All() {
@@ -113,7 +121,8 @@ func (c *Core) Challenge(to swim.Endpoint) {
 	c.fx.Send(to, buf).Sealing = swim.SealNew
 }
 
-// AnswerChallenge sends the proof for a challenge that came with that header.
+// AnswerChallenge proves to another node that this node's packets are fresh, not replays. It echoes
+// the header of that node's challenge packet.
 func (c *Core) AnswerChallenge(from *swim.Endpoint, m *wire.Ping, header []byte) {
 	d := c.fx.Emit(append(append(c.fx.Buf, byte(wire.TypeProof)), header...))
 	d.Sealing = swim.SealNew

@@ -9,16 +9,17 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// ownUpdates is what was said about this node lately.
+// ownUpdates records the latest messages from and about this node.
 type ownUpdates struct {
 	announced     time.Time // when this node last gossiped about itself
-	suspectedAt   time.Time // when this node last heard an accusation of itself
-	sealingHintAt time.Time // when an ack in version 1 last carried the record of this node
-	meta          []byte    // in the last announcement
+	suspectedAt   time.Time // when a suspect or dead message about this node last arrived
+	sealingHintAt time.Time // when an ack last advertised encryption version 2
+	meta          []byte    // the metadata in the last announcement
 	announceAgain bool      // the last announcement reached no member
 }
 
-// announce gossips that this node is alive, or asks for the signature that it needs for that.
+// announce gossips that this node is alive. If the message must be signed first, it only requests
+// the signature.
 func (c *Core) announce(now time.Time) {
 	c.own.announced, c.own.meta = now, c.self.Record().Meta
 	c.planRepeat(now)
@@ -36,18 +37,26 @@ func (c *Core) planRepeat(now time.Time) {
 	}
 }
 
-// repeatOwnUpdate sends this node's last update to a few more members, unless gossip is still sending it.
+// repeatOwnUpdate sends this node's last update to a few more members, unless gossip is still
+// sending it.
 func (c *Core) repeatOwnUpdate(now time.Time) {
 	c.planRepeat(now)
-	atLimit := incarnationsLeft(now, c.incarnation) < refuteRoom // each copy could then hide a crash for a second: see keepSuspectable
-	spreadAlready := c.pacer.Loaded() && !c.leaving              // by the pauses between rounds, and extra push/pulls follow
+	// Do not repeat if the incarnation is near the highest that members accept. Each repeat could
+	// then block suspect messages about this node for a second (keepSuspectable).
+	atLimit := incarnationsLeft(now, c.incarnation) < refuteRoom
+	// Do not repeat while many members are changing. Gossip then spreads its sends over time
+	// anyway, and extra push/pulls follow.
+	spreadAlready := c.pacer.Loaded() && !c.leaving
 	if c.self.Update != nil || atLimit || spreadAlready {
 		return
 	}
 	send := c.sendOwnAlive
 	if c.leaving {
 		if c.ownLeave != nil && !c.ownLeave.acked {
-			c.ownLeave.sendToListers(c, nil) // also after one has asked, because the others may have missed every copy
+			// No ping has been acked, so resend the leave message to all that may still list this
+			// node. Even if one member has asked for confirmation, the others may have missed every
+			// copy.
+			c.ownLeave.sendToListers(c, nil)
 		}
 		if !c.leaveUnconfirmed() {
 			return
@@ -66,7 +75,8 @@ func (c *Core) appendSelf(dst []byte) []byte {
 	return appendUpdate(dst, &self)
 }
 
-// OwnRecord returns the message that this node is alive, or nil if it is no member, leaves, or waits for a signature.
+// OwnRecord returns this node's encoded alive message. It returns nil if this node was refused as a
+// member, is leaving, or waits for a signature.
 func (c *Core) OwnRecord() []byte {
 	if c.self == nil || c.leaving || c.awaitsSignature() {
 		return nil
@@ -74,10 +84,10 @@ func (c *Core) OwnRecord() []byte {
 	return c.appendSelf(nil)
 }
 
-// refute answers a claim about this node with a higher incarnation than the accused one
-// (SWIM, section 4.2). It worsens the health score, because the accuser had a reason. In each
-// ProbeInterval about one member probes this node, so more accusations than that say something
-// about the accuser.
+// refute answers a wrong message about this node by announcing a higher incarnation (SWIM, section
+// 4.2). It worsens the health score, because being suspected suggests a local fault. It does so at
+// most once per ProbeInterval: only about one member probes this node in that time, so more
+// frequent suspicions point to a fault of the accuser.
 func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
 	if c.mayBeSuccessor(now) && incarnationsLeft(now, incarnation) >= refuteRoom+swim.SuccessorStep {
 		incarnation += swim.SuccessorStep - 1
@@ -99,15 +109,15 @@ func (c *Core) refute(now time.Time, incarnation uint32, kind, from string) {
 	c.announce(now)
 }
 
-// mayBeSuccessor reports whether this node may be about to refute the crash of an earlier process. Then it skips
-// incarnations, because the witnesses must not take its metadata for a late update: see brokenConnApplies and SuccessorStep.
+// mayBeSuccessor reports whether this node may have just restarted after a crash, and has not
+// refuted yet. Its first refutation then raises the incarnation by SuccessorStep. Members that saw
+// the crash would mistake a smaller step for a late metadata update from the old process.
 func (c *Core) mayBeSuccessor(now time.Time) bool {
 	return c.own.suspectedAt.IsZero() && c.justStarted(now) && c.keepsWires()
 }
 
-// renew raises this node's incarnation above its present value and above the given one,
-// which another node has used for this node, but not beyond the highest number. It
-// returns false if this node has the highest incarnation already.
+// renew raises this node's incarnation to max(incarnation, above)+1, but not beyond the highest
+// number. It returns false if this node already has the highest incarnation.
 func (c *Core) renew(above uint32) bool {
 	if c.incarnation == math.MaxUint32 {
 		return false
@@ -120,18 +130,17 @@ func (c *Core) renew(above uint32) bool {
 	return true
 }
 
-// handleOutdatedMsg handles an accusation that m has refuted already. If m is this node, the
-// accuser has missed every copy of the refutation, and will declare this node dead. The
-// other members have heard the refutation and do not pass it on again. So this node
-// gossips it again, with the same incarnation, and sends it to the accuser directly.
+// handleOutdatedMsg handles a suspect or dead message that m has already refuted. It acts only if m
+// is this node. The sender has then missed the refutation, and would declare this node dead. Nobody
+// else gossips the refutation any more. So this node gossips it again, with the same incarnation,
+// and sends it directly to that sender.
 //
-// While the refutation is still being gossiped, and for one ProbeInterval after it
-// began, the accusation is ignored, because it may have been sent before the accuser
-// knew. This also limits what replayed accusations cost: one broadcast and one packet
-// per ProbeInterval.
+// The message is ignored while the refutation is still being gossiped, and for one ProbeInterval
+// after that began, because it may have been sent before the accuser knew. This also limits the
+// cost of replayed messages to one broadcast and one packet per ProbeInterval.
 //
-// But a member that sends the accusation and a ping in one packet is waiting for the refutation.
-// It gets that with the ack.
+// A member that sends the message together with a ping is waiting for the refutation, and always
+// gets it with the ack.
 func (c *Core) handleOutdatedMsg(now time.Time, m *member, accuser []byte) {
 	if m != c.self || c.leaving || !c.p.Has(swim.MechRefuteAgain) {
 		return
@@ -141,15 +150,15 @@ func (c *Core) handleOutdatedMsg(now time.Time, m *member, accuser []byte) {
 		return
 	}
 	c.announce(now)
-	c.timers.Remove(&c.rounds[roundRepeat]) // this is a repeat already
+	c.timers.Remove(&c.rounds[roundRepeat]) // this was already a repeat, so cancel the next
 	if a := c.table.Find(accuser); a != nil && a != c.self && !a.Gone() {
 		c.sendOwnAlive(a)
 	}
 }
 
-// UpdateMeta announces new metadata. The caller must not modify meta afterwards. The
-// ticket completes when the update has been sent as often as the retransmit limit says. It
-// is zero if no other member lives, or if this node was refused or is leaving.
+// UpdateMeta announces new metadata. The caller must not modify meta afterwards. The ticket
+// completes when the update has been sent as often as the retransmit limit says. It is zero if this
+// node is alone, was refused as a member, or is leaving.
 func (c *Core) UpdateMeta(now time.Time, meta []byte) swim.Ticket {
 	if c.self == nil || c.leaving {
 		return 0
@@ -165,9 +174,9 @@ func (c *Core) UpdateMeta(now time.Time, meta []byte) swim.Ticket {
 	return c.awaitOwnUpdate()
 }
 
-// AnnounceWrittenMeta announces metadata that the program has assigned to the record of this node. The API
-// forbids that, but with hashicorp/memberlist it works shortly after Join. A lone node does not look, so that an
-// assignment before Join is no data race.
+// AnnounceWrittenMeta gossips metadata that the program has assigned directly to the local Node.
+// The API forbids that, but with hashicorp/memberlist it works shortly after Join. While this node
+// is alone, the metadata is not read, so an assignment before Join is no data race.
 func (c *Core) AnnounceWrittenMeta(now time.Time) {
 	if c.self == nil || c.leaving || c.Alone() {
 		return
@@ -193,20 +202,24 @@ func (c *Core) awaitOwnUpdate() swim.Ticket {
 	return wait
 }
 
-// gossipTick is GossipInterval for the waits of Leave, of UpdateNode and of a leave check.
-// Some programs set hours to switch gossip off.
+// gossipTick returns GossipInterval, but at most one second. Waits for a leave or an update are
+// based on it, and must stay short even if a program sets the interval to hours to switch gossip
+// off.
 func (c *Core) gossipTick() time.Duration { return min(max(0, c.p.GossipInterval), time.Second) }
 
-// shortestDelivery is for the scheduler of a member's host.
+// shortestDelivery is the least time allowed for a message to reach another member's program. It
+// covers scheduling delays on that host.
 const shortestDelivery = 10 * time.Millisecond
 
-// DeliveryTime returns how long a member needs to receive what this node has sent, and to tell its program.
+// DeliveryTime returns how long a member needs to receive what this node has sent, and to tell its
+// program.
 func (c *Core) DeliveryTime() time.Duration {
 	return max(c.gossipTick()/4, shortestDelivery) + min(c.rtt.Timeout(), c.p.ProbeTimeout)
 }
 
-// SpreadTime returns how long to wait while the members pass on an update whose sending took that long. Both together
-// take two ticks at most, as with hashicorp/memberlist. A member without flags may run that library, and needs all of this time.
+// SpreadTime returns how much longer to wait for the members to gossip an update. sending is the
+// time already spent sending it. The total is at most twice gossipTick. If any member may run
+// hashicorp/memberlist, it is exactly that, as in that library.
 func (c *Core) SpreadTime(sending time.Duration) time.Duration {
 	longest := max(2*c.gossipTick()-sending, shortestDelivery)
 	all := c.table.All()

@@ -8,13 +8,14 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A caller appends its message to c.fx.Buf, and passes the result to a function of this file or of swim.Effects as buf:
+// A caller appends its encoded message to c.fx.Buf, and passes the result as buf to a function of
+// this file or of swim.Effects:
 //
 //	c.sendTo(m, c.appendSelf(c.fx.Buf))
 //
-// To pass the message itself, behind an interface, would cost an allocation each time.
+// Passing the message itself as an interface value would cost an allocation each time.
 
-// sendTo sends one message to m, with a checksum if m reads one.
+// sendTo sends one message to m, with a checksum if m supports checksums.
 func (c *Core) sendTo(m *member, buf []byte) *swim.Datagram {
 	return c.fx.SendToNode(&m.Record().Node, buf)
 }
@@ -24,7 +25,7 @@ func (c *Core) sendPing(n *swim.Node, seq uint32) *swim.Datagram {
 	return c.fx.SendToNode(n, c.appendPing(c.fx.Buf, seq, n.Name))
 }
 
-// sendWithPing sends m an accusation, a verdict or a leave message, and a ping behind it in the same packet. So
+// sendWithPing sends m a suspect, dead or leave message, followed by a ping in the same packet. So
 // the ack can carry m's answer to that message.
 func (c *Core) sendWithPing(m *member, buf []byte, seq uint32) *swim.Datagram {
 	d := c.sendTo(m, buf)
@@ -32,8 +33,8 @@ func (c *Core) sendWithPing(m *member, buf []byte, seq uint32) *swim.Datagram {
 	return d
 }
 
-// attachOrSend adds a message to the last datagram, which goes to m. If that has no room, the message
-// follows in a datagram of its own.
+// attachOrSend adds a message to the last datagram, which goes to m. If that has no room, the
+// message follows in a datagram of its own.
 func (c *Core) attachOrSend(m *member, buf []byte) {
 	if len(buf)-len(c.fx.Buf)+wire.CompoundPartLen <= c.room() {
 		c.fx.Attach(buf)
@@ -42,8 +43,8 @@ func (c *Core) attachOrSend(m *member, buf []byte) {
 	}
 }
 
-// sendPiggyback sends a message with as much gossip as fits behind it. If the message is a ping whose
-// failure the shell must report, seq is its number. Otherwise seq is 0.
+// sendPiggyback sends a message with as much gossip as fits behind it. If the message is a ping
+// whose send failure the shell must report, seq is its sequence number. Otherwise seq is 0.
 func (c *Core) sendPiggyback(to swim.Endpoint, buf []byte, seq uint32) {
 	d := c.fx.Send(to, buf)
 	d.Seq = seq
@@ -62,12 +63,12 @@ func (c *Core) room() int {
 	return max(0, room)
 }
 
-// fill adds as much gossip as fits to the last datagram. The caller must not attach more
-// messages afterwards, because Room would not count them.
+// fill adds as much gossip as fits to the last datagram, and stores the remaining space in its Room
+// field. Attach nothing afterwards, or Room would be wrong.
 func (c *Core) fill() {
 	d := &c.fx.Datagrams[len(c.fx.Datagrams)-1]
 	d.Room = c.room()
-	if c.gossip.Len() > 0 { // because TransmitLimit takes a logarithm
+	if c.gossip.Len() > 0 { // saves computing TransmitLimit, which takes a logarithm
 		d.Room -= c.takeUpdates(d.Room, c.pacer.TransmitLimit(), false)
 	}
 	d.Hi = len(c.fx.Msgs)
@@ -76,17 +77,19 @@ func (c *Core) fill() {
 	}
 }
 
-// replyTo writes the address for an answer into dst. It returns the member with that name
-// if the answer goes to the member's known address, otherwise nil. from is where the
-// packet came from. addr, port and name are what the sender says about itself. replyTo
-// uses addr and port only if they are the known address of the member, or are on the host
-// that sent the packet. Otherwise the answer goes back to from, so that a forged packet
-// cannot direct it at a third party.
+// replyTo writes the address for a reply into dst. It returns the named member if the reply goes to
+// that member's known address, and otherwise nil.
+//
+// from is the packet's source. addr, port and name are what the sender says about itself. replyTo
+// uses addr and port only if they are the member's known address, or are on the host that sent the
+// packet. Otherwise the reply goes back to from, so that a forged packet cannot direct it at a
+// third party.
 func (c *Core) replyTo(dst, from *swim.Endpoint, addr []byte, port uint16, name []byte) *member {
 	return replyToListed(c.table.Find(name), dst, from, addr, port, name)
 }
 
-// replyToListed is replyTo for a caller that has looked the name up, and found m or nil.
+// replyToListed is like replyTo, for a caller that has already looked up the name. m is nil if the
+// name is unknown.
 func replyToListed(m *member, dst, from *swim.Endpoint, addr []byte, port uint16, name []byte) *member {
 	var claimed netip.AddrPort
 	if port != 0 {
@@ -95,7 +98,8 @@ func replyToListed(m *member, dst, from *swim.Endpoint, addr []byte, port uint16
 	if m != nil {
 		dst.Name = m.Name()
 		known := m.Addr()
-		impliesKnown := !claimed.IsValid() && from.Addr == known // without a claim, the packet's source counts
+		// If the sender states no address, use the packet's source.
+		impliesKnown := !claimed.IsValid() && from.Addr == known
 		if claimed == known || impliesKnown {
 			dst.Addr = known
 			return m
@@ -112,7 +116,7 @@ func replyToListed(m *member, dst, from *swim.Endpoint, addr []byte, port uint16
 	return nil
 }
 
-// reply sends the answer to a message, with gossip if mayPiggyback allowed it.
+// reply sends the answer to a message, and piggybacks updates if gossip is set.
 func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
 	if gossip {
 		c.sendPiggyback(to, buf, 0)
@@ -121,11 +125,10 @@ func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
 	}
 }
 
-// mayPiggyback reports whether an answer to m may carry gossip, and notes that it does. m may be
-// nil. Each update is sent a limited number of times, and a forged ping could waste a
-// transmission on this node itself, on a member that is gone, or on a member that has just
-// got the update. So in half a ProbeInterval a member gets gossip with one answer, unless there
-// is a newer update.
+// mayPiggyback reports whether a reply to m may carry gossip, and if so records that it does. m may
+// be nil. Each update is sent a limited number of times, and forged pings must not use these up. So
+// only other members that are known to be real and not gone get gossip. Each gets it once per half
+// ProbeInterval, unless there is a newer update.
 func (c *Core) mayPiggyback(now time.Time, m *member) bool {
 	isOtherMember := m != nil && m != c.self && !m.Gone()
 	if !isOtherMember || !c.isVerified(now, m) {
@@ -152,7 +155,8 @@ func (c *Core) appendIndirectPing(dst []byte, seq uint32, target *swim.Node, nac
 	return req.Append(dst)
 }
 
-// source returns what this node says about itself in pings, so that acks can reach it.
+// source returns the address and name that this node puts into its pings, so that acks can reach
+// it.
 func (c *Core) source() (addr []byte, port uint16, name []byte) {
 	if c.self == nil {
 		return nil, 0, nil
@@ -161,13 +165,13 @@ func (c *Core) source() (addr []byte, port uint16, name []byte) {
 	return n.Addr, n.Port, wire.Bytes(n.Name)
 }
 
-// appendSuspect appends the message in which from accuses m, at its present incarnation.
+// appendSuspect appends the message in which from suspects m, at m's current incarnation.
 func appendSuspect(dst []byte, m *member, from string) []byte {
 	return wire.Suspect{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(from)}.Append(dst)
 }
 
-// appendDead appends the message in which from says that m is dead, at its present incarnation. If from is m's
-// name, the message is m's leave message.
+// appendDead appends the message in which from says that m is dead, at its present incarnation. If
+// from is m's name, the message is m's leave message.
 func appendDead(dst []byte, m *member, from string) []byte {
 	return wire.Dead{Incarnation: m.Incarnation(), Node: wire.Bytes(m.Name()), From: wire.Bytes(from)}.Append(dst)
 }

@@ -7,24 +7,32 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node that was cut off or paused for minutes still lists the members that have gone meanwhile. The others have
-// forgotten those, or have joined later. If its table brought them back, every member would list them until a new
-// suspicion has run out. So all other members are stale to such a node, until they answer it or another node says that they
-// are alive. The node pings a stale member when it has to send that member's entry: see reconcile.Stale.
+// A node that was cut off or paused for minutes still lists the members that have gone meanwhile.
+// The other members have forgotten those, or have joined later. If this node's list brought them
+// back, every member would list them until a new suspicion expired.
 //
-// A push/pull has a stale member as a suspect with the incarnation 0. Every implementation ignores that entry, because
-// it is older than any record. It must not be left out: a table of one entry means a new node, which any cluster accepts.
+// So such a node considers every other member "stale" until that member answers it, or another node
+// says that it is alive. The node pings a stale member whenever it has to send that member's entry.
+// reconcile.Stale keeps the set.
+//
+// In a push/pull, a stale member is sent as a suspect with incarnation 0. Every implementation
+// ignores that entry, because it is older than any record. The entry must not be omitted: a list
+// with a single entry means a new node, which any cluster accepts.
 
-// silentProbes is how many ProbeIntervals a silence lasts at least. A working node receives something in each.
+// This node must receive nothing for at least silentProbes probe intervals before it assumes that
+// it has lost contact. A working node receives something in each interval.
 const silentProbes = 10
 
-// checkContact notices that this node is out of touch. Either nothing has arrived for as long as the others remember a
-// dead member, or its probes keep failing, as in a small group that is cut off together.
+// checkContact reports whether this node has lost contact with the cluster, so that its member list
+// may be out of date. There are two signs. Nothing has arrived for as long as the others remember a
+// dead member. Or its probes keep failing, as in a small group that is cut off together. When
+// contact returns, it schedules a push/pull.
 func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
 	limit := max(c.p.GossipToDead, silentProbes*c.p.ProbeInterval)
 	silent := c.health.Silence(now) > limit
 	failing := c.health.ProbesKeepFailing(now) || c.health.FailingFor(now) > limit
-	unanswered := failing && !c.health.Overloaded() // pings to all would add to an overload
+	// Lost contact leads to pinging all members, which would worsen an overload.
+	unanswered := failing && !c.health.Overloaded()
 	outOfTouch = (silent || unanswered) && c.p.ProbeInterval > 0
 	returned := c.reconcile.Stale.Observe(now, outOfTouch)
 	if returned {
@@ -34,8 +42,8 @@ func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
 	return outOfTouch
 }
 
-// syncSoon brings the next regular round forward. It carries the user state, which no repair does,
-// and works beside older members: see TestUpdatesArriveBesideMembersWithoutChecksums.
+// syncSoon brings the next regular push/pull forward. A listRepair would not do: it carries no user
+// state, and older releases lack it (TestUpdatesArriveBesideMembersWithoutChecksums).
 func (c *Core) syncSoon(now time.Time) {
 	t := &c.rounds[roundPushPull]
 	if due := c.reconcile.Soon(now); t.Scheduled() && due.Before(t.At()) {
@@ -43,7 +51,8 @@ func (c *Core) syncSoon(now time.Time) {
 	}
 }
 
-// MarkStale marks the stale members among the entries of a push/pull, and pings them.
+// MarkStale keeps a push/pull from spreading members that may have gone while this node was cut
+// off. It pings them, and replaces their entries with ones that the receiver ignores.
 func (c *Core) MarkStale(now time.Time, entries []swim.Entry) {
 	c.checkContact(now)
 	for i, e := range entries {
@@ -56,10 +65,13 @@ func (c *Core) MarkStale(now time.Time, entries []swim.Entry) {
 	}
 }
 
-// staleAckTimeout allows for a distant member, or for a second ping. It is short, because members that have gone never answer.
+// staleAckTimeout is how long a node that was cut off waits for members to show that they still
+// exist. It allows for a distant member or a second ping. It is short, because members that have
+// gone never answer.
 const staleAckTimeout = 500 * time.Millisecond
 
-// PingStale pings all stale members. It returns how long the table for a joining node waits for their acks at most, or 0 if none is missing.
+// PingStale pings the members that may have gone while this node was cut off. It returns how long
+// to wait for their acks before sending a joining node the member list, or 0 if there are none.
 func (c *Core) PingStale(now time.Time) (timeout time.Duration) {
 	c.checkContact(now)
 	if c.reconcile.Stale.Len() == 0 {
@@ -75,7 +87,7 @@ func (c *Core) PingStale(now time.Time) (timeout time.Duration) {
 }
 
 func (c *Core) pingStale(now time.Time, m *member) {
-	if !c.isVerified(now, m) { // an invented member may have the address of a third party
+	if !c.isVerified(now, m) { // a forged member may have a third party's address
 		return
 	}
 	seq, ok := c.reconcile.Stale.Ask(now, m.Name())
@@ -84,8 +96,9 @@ func (c *Core) pingStale(now time.Time, m *member) {
 	}
 }
 
-// checkSilentStale treats a stale member that is silent, and that another node does not list, like
-// a dead entry of that node's table. The entry itself may have been reaped long ago.
+// checkSilentStale suspects the members that have probably gone while this node was cut off: they
+// do not answer, and another node's list lacks them. That node may have removed them long ago, so a
+// missing entry counts as a dead one.
 //
 // A member that is long gone is therefore reported as failed, even if it has left.
 func (c *Core) checkSilentStale(now time.Time) {

@@ -6,8 +6,8 @@ import (
 )
 
 // The files state*.go decide which state a member is in. Only four functions change the state:
-// alive, beginSuspicion, markGone, and deadAgain, which corrects dead to left. Gossip, events
-// and timers follow from them.
+// alive, beginSuspicion, markGone, and deadAgain, which corrects dead to left. Gossip, events and
+// timers follow from these changes.
 //
 //	               alive, with a higher incarnation
 //	            ┌──────────┬─────────┬────────┐
@@ -17,21 +17,23 @@ import (
 //	            └──────────┴──────────────────┘
 //	             dead, from the member itself
 
-// reap removes the members that have been gone for longer than GossipToTheDeadTime. It
-// never removes this node. The next call is due when the next member is, but at least a
-// second later, so that many departures together renumber the table only a few times.
+// reap removes the members that have been dead or left for longer than GossipToTheDeadTime. It
+// never removes this node. It schedules its next call for when the next member is due, but at least
+// a second later, so that a mass departure renumbers the member list only a few times.
 func (c *Core) reap(now time.Time) {
-	longest := time.Duration(-1) // how long a member that stays has been gone
+	longest := time.Duration(-1) // how long the oldest of the kept members has been gone
 	c.table.RemoveGone(func(m *member) bool {
 		if m == c.self {
 			return false
 		}
 		age := c.table.StateAge(now, m)
-		if age > c.p.GossipToDead && c.claims.of(m) == nil { // a claim to the name is due as well
-			c.dropUpdate(m) // if the name returns, it is another member
+		// Remove m once it has been gone long enough, unless another address waits for its name. A
+		// timer is about to hand that name over.
+		if age > c.p.GossipToDead && c.claims.of(m) == nil {
+			c.dropUpdate(m) // the queued update points to m, which is never reused
 			c.gate.MemberRemoved()
 			c.endOldAddressCheck(m)
-			if !detailsOf(m).unverified { // otherwise it may have been invented
+			if !detailsOf(m).unverified { // remember the removal only if m is known to be real
 				c.reconcile.AddTombstone(now, m.Name(), m.Incarnation())
 			}
 			c.setUnverified(m, false)

@@ -11,12 +11,13 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// This file handles the message that a member is alive.
+// This file handles alive messages, which announce joins, refutations and new metadata.
 
-// handleAlive handles the message that a member is alive at an incarnation.
+// handleAlive validates an alive message and applies it if it is new.
 //
-// Any node may pass on a refutation, so without identities forged ones keep a crashed member
-// listed. Forged protocol versions can stay until the next push/pull with that member.
+// Unless members sign their records (identity.go), the message can be forged. A forged refutation
+// keeps a crashed member listed, and forged protocol versions can stay until the next push/pull
+// with that member.
 func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	m := c.table.Find(a.Node)
 	if m == nil {
@@ -53,7 +54,8 @@ func (c *Core) handleAlive(now time.Time, a *wire.Alive) {
 	}
 }
 
-// plausible reports whether m can have announced a record. If not, it counts the message as dropped.
+// plausible reports whether the alive message a is well-formed, with an incarnation that m can have
+// reached. If not, it reports the message as dropped.
 func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
 	if swim.BadVersions(a.Vsn) {
 		c.trace(swim.TraceEvent{Kind: swim.TraceVersion, Node: m.Name()})
@@ -70,10 +72,10 @@ func (c *Core) plausible(now time.Time, m *member, a *wire.Alive) bool {
 func (c *Core) addNewMember(now time.Time, a *wire.Alive) {
 	switch {
 	case string(a.Node) == c.p.Name:
-		return // this node was refused as a member
+		return // this node's own name is missing only if it was refused as a member
 	case len(a.Vsn) < 6 || swim.BadVersions(a.Vsn):
 		// Without versions the member could not take part in a push/pull. Other
-		// implementations would even refuse this node's table because of it.
+		// implementations would even refuse this node's member list because of it.
 		c.trace(swim.TraceEvent{Kind: swim.TraceVersion, Node: string(a.Node[:min(len(a.Node), swim.MaxNameLen)])})
 		return
 	case a.Incarnation == 0 || !swim.AddrPort(a.Addr, 0).IsValid() || len(a.Meta) > swim.MaxMeta || len(a.Node) == 0 || len(a.Node) > swim.MaxNameLen:
@@ -95,7 +97,8 @@ func (c *Core) addNewMember(now time.Time, a *wire.Alive) {
 	}
 	c.keepSuspectable(now, a)
 	c.reconcile.ObserveReturn(a)
-	// c.unknown can serve every newcomer, because alive replaces it at once.
+	// Insert the member as dead; c.alive fills in the real data at once. So all new members can
+	// reuse c.unknown, without an allocation.
 	c.unknown = swim.Record{Node: swim.Node{Name: string(a.Node), State: swim.Dead}}
 	m := c.table.Insert(&c.unknown, 0, now)
 	c.alive(now, m, a, c.p.PortOf(a.Port))
@@ -105,15 +108,17 @@ func (c *Core) addNewMember(now time.Time, a *wire.Alive) {
 	}
 }
 
-// alive makes m alive, or updates it, as the message says. The caller has checked that
-// the message is valid and new.
+// alive applies an alive message: it makes m alive and updates m's record. The caller has checked
+// that the message is valid and new.
 func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	old := m.Record()
 	flags := swim.FlagsOf(a.Vsn)
 	metaChanged := !slices.Equal(a.Meta, old.Meta)
 	resume := metaChanged && flags&swim.FlagWires != 0 && c.brokenConnApplies(now, m, a.Incarnation)
 	c.endChecks(now, m)
-	returned := c.heal.ReconnectsAt(a.Node, swim.AddrPort(a.Addr, port)) // then it has answered before
+	// A member that returns at the address where this node tries to reconnect needs no new proof of
+	// that address.
+	returned := c.heal.ReconnectsAt(a.Node, swim.AddrPort(a.Addr, port))
 	c.takeIncarnation(now, m, a)
 	if old.AcceptsWires() && (old.State != swim.Alive || !metaChanged) {
 		c.wires.recordRefutation(now, m)
@@ -124,7 +129,7 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 		return // only the incarnation is new, which users do not see
 	}
 
-	// The new record, and what it means for users.
+	// Build the new record, and choose the event for users.
 	record := old.WithAddr(a.Addr)
 	record.State = swim.Alive
 	record.Port = port
@@ -140,29 +145,32 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	kind, was := swim.NoticeChanged, old
 	switch {
 	case m.Gone():
-		kind, was = swim.NoticeJoin, nil // old is not in the users' list, and may be c.unknown
+		kind, was = swim.NoticeJoin, nil // to users this is a join, with no previous state
 	case metaChanged:
 		kind = swim.NoticeUpdate
 	}
 
-	// The other parts learn of the change while the table still has the old record.
+	// Notify the other packages while the member list still has the old record.
 	if kind == swim.NoticeJoin {
 		c.heal.Joined(now, record.Name)
 		c.loss.Joins(now, m, record.AddrPort(), c.merge.running)
 		c.setLossTimer(now)
 		c.hideIfUnproven(now, m)
 	}
-	if moved || m.Gone() { // another process, or another path to it
+	if moved || m.Gone() { // old measurements do not apply to a new process or address
 		c.forgetPath(now, m, record, returned)
 	}
-	if !detailsOf(m).unverified { // otherwise the update may be forged: see healRound
+	// Stop trying to reconnect to m only if its address is known to be real, because the update may
+	// be forged. Otherwise pingLost stops the attempts later.
+	if !detailsOf(m).unverified {
 		c.heal.Found(record.Name)
 	}
 
 	c.table.Set(m, record, now)
 	c.queueChangedRecord(now, m, old, kind, metaChanged)
 	if moved && was != nil {
-		// Many programs ignore updates, because in hashicorp/memberlist an address changes only between a leave and a join.
+		// Report a new address as a leave and a join, as hashicorp/memberlist does. Many programs
+		// do not expect an address to change in an update event.
 		c.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceMoved})
 		c.notifyLeave(now, m, asDead(was), was)
 		kind, was = swim.NoticeJoin, nil
@@ -174,8 +182,8 @@ func (c *Core) alive(now time.Time, m *member, a *wire.Alive, port uint16) {
 	}
 }
 
-// endChecks ends whatever doubts that m is alive: a broken wire, a crash check, a suspicion and a
-// leave check.
+// endChecks is called when m turns out to be alive. It ends m's suspicion and any check of whether
+// m has crashed or left, and forgets a broken connection to m.
 func (c *Core) endChecks(now time.Time, m *member) {
 	if detailsOf(m).connBroke {
 		editDetails(m, func(r details) details { r.connBroke = false; return r })
@@ -188,8 +196,8 @@ func (c *Core) endChecks(now time.Time, m *member) {
 	}
 }
 
-// takeIncarnation stores the incarnation of an alive message with its key and foreign versions,
-// and notes the refutation. It leaves m's record as it is.
+// takeIncarnation stores the incarnation, key and extra version bytes of an alive message, and logs
+// a refutation for Explain. It leaves m's state, address and metadata unchanged.
 func (c *Core) takeIncarnation(now time.Time, m *member, a *wire.Alive) {
 	c.table.SetIncarnation(m, a.Incarnation)
 	if m.State() != swim.Alive && historyOf(m).evidence != nil {
@@ -202,16 +210,16 @@ func (c *Core) takeIncarnation(now time.Time, m *member, a *wire.Alive) {
 	keepForeignVersions(m, a.Vsn)
 }
 
-// sameAddressAndVersions reports whether a message leaves the address and the versions of a record
-// as they are.
+// sameAddressAndVersions reports whether the message a would leave the address and the protocol
+// versions of old unchanged.
 func sameAddressAndVersions(old *swim.Record, a *wire.Alive, port uint16) bool {
 	sameAddress := port == old.Port && slices.Equal(a.Addr, old.Addr)
 	hasVersions := len(a.Vsn) >= 6
 	return sameAddress && (!hasVersions || slices.Equal(a.Vsn[:6], old.Vsn()))
 }
 
-// forgetPath forgets the round trips to m, and decides anew whether m counts as heard. n is the
-// record that m is about to get. returned says that m has answered at that address before.
+// forgetPath resets the round-trip times of m, and decides again whether m's address must be proved
+// real. n is m's new data. returned says that m has answered at that address before.
 func (c *Core) forgetPath(now time.Time, m *member, n *swim.Record, returned bool) {
 	m.RTT = table.RoundTrip{}
 	editDetails(m, func(r details) details { r.nackTime = table.RoundTrip{}; return r })
@@ -219,7 +227,8 @@ func (c *Core) forgetPath(now time.Time, m *member, n *swim.Record, returned boo
 	c.setUnverified(m, needsProof && !c.verifiedByMerge(now, n))
 }
 
-// queueChangedRecord queues the record that has replaced old, in the class that suits the change.
+// queueChangedRecord queues an alive message about m for gossip. Its priority depends on what has
+// changed since old.
 func (c *Core) queueChangedRecord(now time.Time, m *member, old *swim.Record, kind swim.NoticeKind, metaChanged bool) {
 	switch {
 	case old == &c.unknown:

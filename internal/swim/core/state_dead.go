@@ -13,7 +13,9 @@ import (
 
 // This file declares members dead, and handles the message that a member is dead or has left.
 
-// declareDead declares m dead, which is suspect. crashed says that witnesses have seen its process end.
+// declareDead declares the suspect m dead. It gossips a dead message, unless it has already
+// forwarded one from another member. crashed says that fast crash detection has confirmed the death
+// (crash_check.go).
 func (c *Core) declareDead(now time.Time, m *member, crashed bool) {
 	sp := detailsOf(m).suspicion
 	if crashed {
@@ -43,10 +45,11 @@ func (c *Core) declareDead(now time.Time, m *member, crashed bool) {
 	c.nameIsFree(now, m)
 }
 
-// handleDead handles the message that a member is dead, or has left if it says so itself.
+// handleDead handles a dead message. If the member itself is the sender, the message means that it
+// has left.
 func (c *Core) handleDead(now time.Time, d *wire.Dead) { c.handleDeadFrom(now, d, netip.AddrPort{}) }
 
-// handleDeadFrom is handleDead for a message in a packet.
+// handleDeadFrom is like handleDead, but also takes the source address of the packet.
 func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort) {
 	m := c.findSubject(d.Node)
 	if m == nil {
@@ -74,19 +77,21 @@ func (c *Core) handleDeadFrom(now time.Time, d *wire.Dead, sender netip.AddrPort
 	case isLeave && c.hasSigned(m, d):
 		c.signedLeave(now, m, d)
 	case isLeave && c.p.Identity.Require:
-		c.deadByMerge(now, m, d.Incarnation) // m may have crashed, and a liar says that it has left
+		c.deadByMerge(now, m, d.Incarnation) // unsigned, so maybe forged: treat it as a failure
 	case c.refutable(now, m, d.Incarnation):
 		incarnation := c.suspectedIncarnation(m, d.Incarnation)
 		from := string(d.From)
-		if d.Ended && m != c.self && from != m.Name() { // the verdict of a witness stands for its accusation too
+		// Ended means that the sender saw m crash. Apply the sender's suspect message first,
+		// because this node may have missed it.
+		if d.Ended && m != c.self && from != m.Name() {
 			c.suspect(now, m, suspectMsg{incarnation: incarnation, from: from, witness: true})
 		}
 		c.dead(now, m, incarnation, from, sender)
 	}
 }
 
-// dead handles the message that m is dead, or has left if m itself says so. A live member
-// is asked first. This node refutes updates about itself.
+// dead applies a validated dead or leave message about m. If m is alive or suspect, it gets a
+// chance to refute before its state changes. If m is this node, it refutes.
 func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, sender netip.AddrPort) {
 	if m == c.self {
 		if !c.leaving {
@@ -102,22 +107,25 @@ func (c *Core) dead(now time.Time, m *member, incarnation uint32, from string, s
 	}
 	switch {
 	case detailsOf(m).leaveCheck != nil && incarnation <= m.Incarnation():
-		// m is leaving, and this is nothing new.
+		// m's leave message is being checked already, and this message adds nothing.
 	case from == m.Name():
 		c.startLeaveCheck(now, m, incarnation, sender)
 	case now.Sub(historyOf(m).finalProbeAt) < c.p.ShortestAckTimeout():
-		// No honest member declares m dead twice in that time, and each verdict costs the member a ping.
+		// Ignore the message. No honest member declares m dead twice in so short a time, and each
+		// dead message would cost m a ping.
 	default:
 		c.endOldSuspicion(now, m, incarnation)
 		c.handleRemoteDead(now, m, incarnation, from)
 	}
 }
 
-// handleRemoteDead handles another member's verdict that m, alive or suspect here, is dead.
-// It passes the verdict on and gives m a final probe. An unheard member gets none, but it may
-// be a newcomer, and has the shortest suspicion timeout to refute. declaredDead ignores the
-// copies that arrive while the verdict spreads: each would begin another final probe, and m is
-// spared only MaxSpared times.
+// handleRemoteDead handles another member's dead message about m, which is alive or suspect here.
+// It gossips the message at once, but pings m a last time before it declares m dead. If m's address
+// may be forged, m gets no such ping. It may just have joined, so it gets the minimum suspicion
+// timeout to refute.
+//
+// Further copies of the message are ignored. Each would cause another ping, and an ack saves m only
+// MaxSpared times.
 func (c *Core) handleRemoteDead(now time.Time, m *member, incarnation uint32, from string) {
 	sp := detailsOf(m).suspicion
 	if sp != nil && sp.declaredDead && incarnation <= m.Incarnation() {
@@ -138,7 +146,8 @@ func (c *Core) handleRemoteDead(now time.Time, m *member, incarnation uint32, fr
 	}
 }
 
-// markGone makes m, which was alive or suspect, dead or left.
+// markGone changes the state of m from alive or suspect to dead or left, and queues the leave event
+// for users (NotifyLeave).
 func (c *Core) markGone(now time.Time, m *member, state swim.State) {
 	n := m.Record().Copy()
 	n.State = state

@@ -7,16 +7,16 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// suspectSync is a push/pull with a suspect, which regular push/pulls leave out. It begins when the
-// suspect answers pings but its refutation does not arrive. It exchanges member lists over TCP, and
-// ends with the connection. Rounds do not wait for it, because the suspect may keep the connection
-// open on purpose.
+// suspectSync is a push/pull with a suspect that answers pings but whose gossip does not arrive. It
+// fetches the suspect's refutation. Regular push/pulls skip suspects. They do not wait for this
+// one, because the suspect may keep the connection open on purpose.
 type suspectSync struct {
 	member *member
-	repeat bool // a second one follows if the member is still suspect
+	repeat bool // a second push/pull follows if the member is still suspect
 }
 
-// maxSuspectPulls bounds the push/pulls with suspects that are in progress, because invented members can leave them open.
+// maxSuspectPulls limits concurrent push/pulls with suspects, because forged members can keep them
+// open.
 const maxSuspectPulls = 128
 
 func (c *Core) syncWithSuspect(now time.Time, m *member, repeat bool) {
@@ -34,12 +34,15 @@ func (s suspectSync) onDialed(c *Core, now time.Time, result dialResult) {
 	}
 }
 
-// streamAckLasts is for how many intervals an ack over TCP shows that a member's UDP is blocked. A member has one
-// prober in each interval, so about that many nodes fetch its refutation, however large the cluster is.
+// After a member has answered a probe only over TCP, this node assumes for streamAckLasts probe
+// intervals that its UDP is blocked. Only nodes that assume so fetch its refutation over TCP. One
+// node probes the member in each interval, so about streamAckLasts nodes do that, at any cluster
+// size.
 const streamAckLasts = 3
 
-// fetchRefutation lets a suspect refute that answers only over TCP, and so cannot use gossip. One push/pull tells it of
-// the suspicion, and a second one brings the refutation. It counts as the reminder of this interval.
+// fetchRefutation gets the refutation of a suspect that answers only over TCP, and so cannot use
+// gossip. One push/pull tells the suspect of the suspicion, and a second one brings the refutation.
+// It shares a limit with remind: together they contact one suspect per ProbeInterval.
 func (c *Core) fetchRefutation(now time.Time, m *member) {
 	maySync := c.p.PushPullInterval > 0 && !c.health.CPUStarved()
 	if m.State() != swim.Suspect || !maySync || now.Sub(c.reminded) < c.p.ProbeInterval {
@@ -51,7 +54,8 @@ func (c *Core) fetchRefutation(now time.Time, m *member) {
 	}
 }
 
-// lastStreamAck returns when m last answered a probe only over TCP, or zero if its evidence has no such probe.
+// lastStreamAck returns when m last answered a probe over TCP only, or zero if m's recent events
+// include no such probe.
 func lastStreamAck(m *member) time.Time {
 	for _, e := range slices.Backward(historyOf(m).evidence) {
 		if e.Kind == swim.EvidenceStreamOK {

@@ -10,8 +10,11 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/gossip"
 )
 
-// suspicion is an accusation that a member has to refute in time. The timeout depends on
-// how many other members confirm the accusation (Lifeguard, section IV-B: LHA-Suspicion):
+// This file holds the suspicion timeout. state_suspect.go starts and confirms suspicions,
+// final_probe.go gives a suspect its last chance to answer, and state_dead.go declares it dead.
+
+// suspicion is the state of a suspect, which must refute before the suspicion timeout. The timeout
+// shrinks as other members confirm the suspicion (Lifeguard, section IV-B: LHA-Suspicion):
 //
 //	max ┤●
 //	    │  ╲           each further confirmation counts for less:
@@ -20,43 +23,45 @@ import (
 //	    └─┬───┬───┬──► c confirmations
 //	      0   1   k
 //
-// min grows with the cluster. In a large one, further confirmations bring the timeout down to
-// that of cappedSize members.
+// min grows with the cluster size. In a large cluster, extra confirmations lower the timeout
+// further, to the min of a cluster of 100 members.
 type suspicion struct {
-	timer deadline.Item[timerHandler] // see setSuspicionTimer and suspicionTimer.onTimer
+	timer deadline.Item[timerHandler] // due at the next step: a reminder, a ping or the timeout
 
-	// The accusers.
-	accuser      string   // the first one; empty if a push/pull brought the accusation
+	// The members that suspect this member.
+	accuser      string   // the first to suspect; empty if a push/pull began the suspicion
 	ownProbe     bool     // the suspicion began with a failed probe of this node
 	confirmers   []string // the members that confirmed, at most k+extra
-	declaredDead bool     // another member declared the accused dead
-	declaredBy   string   // the name of that member; may be empty
+	declaredDead bool     // another member has sent a dead message about the suspect
+	declaredBy   string   // who sent the dead message; may be empty
 
 	// The timeout.
 	start         time.Time // when the timeout began
 	min, max      time.Duration
 	k             int           // confirmations that shorten the timeout to min
-	extra         int           // further confirmations that shorten it to capped
-	capped        time.Duration // 0: min is the shortest
-	notAfter      time.Time     // zero, or the end that a deathCheck has set
-	notBefore     time.Time     // the suspicion does not end before this time: see extensions
-	extensionLeft time.Duration // by how much it may still be put off
+	extra         int           // confirmations beyond k that shorten it below min
+	capped        time.Duration // the timeout after k+extra confirmations; 0 if min is the lowest
+	notAfter      time.Time     // an earlier end if a dead message was probably missed, or zero
+	notBefore     time.Time     // the earliest end, after an extension; overrides notAfter
+	extensionLeft time.Duration // how much longer local pauses may delay the timeout
 
-	// Pings to the accused: see remind and finalProbe.
+	// Pings that give the suspect a chance to refute.
 	remindAt   time.Time
-	finalProbe *finalProbe // in progress, or nil
-	check      *deathCheck // in progress, or nil
-	answered   time.Time   // when the accused last answered a probe of this node
-	spared     int         // how often an answer has put off the end
+	finalProbe *finalProbe // the last ping before the timeout; nil unless in progress
+	check      *deathCheck // looks for a missed dead message; nil unless in progress
+	answered   time.Time   // when the suspect last answered a probe of this node
+	spared     int         // how often an ack has restarted the timeout, up to MaxSpared
 
-	// Signs of a crash: see crashCheck.
-	witnesses     []string  // the accusers that are witnesses
-	witnessedAt   time.Time // when there were witnessesNeeded of them, or zero
-	requestDeadAt time.Time // when to ask for their verdict, or zero
-	refused       bool      // the port of the accused has refused a stream of this node
+	// Fast crash detection. A witness is a member that has lost an idle TCP connection to the
+	// suspect or to a member near it, and has then found the suspect unreachable.
+	witnesses     []string
+	witnessedAt   time.Time // when enough members had reported the crash, or zero
+	requestDeadAt time.Time // when to ask peers if the crash was confirmed, or zero
+	refused       bool      // the suspect's port has refused a TCP connection from this node
 }
 
-// newSuspicion returns a suspicion in a list of n members, of which live are alive or suspect.
+// newSuspicion returns a suspicion with the timeouts for a list of n members, of which live are
+// alive or suspect.
 func newSuspicion(p *swim.Params, now time.Time, accuser string, n, live int) *suspicion {
 	_, shortest, longest := p.SuspicionTimes(n)
 	sp := &suspicion{start: now, accuser: accuser, min: shortest, max: longest, remindAt: now.Add(shortest)}
@@ -67,20 +72,22 @@ func newSuspicion(p *swim.Params, now time.Time, accuser string, n, live int) *s
 	return sp
 }
 
-// refutationsMayBeLate reports whether refutations may be late: more than one member in a hundred is
-// suspect, or gossip is behind. Then no suspicion is capped.
+// refutationsMayBeLate reports whether a refutation may spread slowly, because over 1 % of the
+// members are suspect or gossip has a backlog. No suspicion timeout is then shortened below its
+// usual minimum.
 func (c *Core) refutationsMayBeLate() bool {
 	return 100*c.table.Count(swim.Suspect) > c.table.Len() || c.gossipIsBehind()
 }
 
-// mayRemind reports whether the accused gets reminders: only if it also gets a final probe.
+// mayRemind reports whether to repeat the suspect message to the suspect in pings. That requires
+// that the suspect is still entitled to a last ping before it is declared dead.
 func (s *suspicion) mayRemind(p *swim.Params) bool {
 	return p.Has(swim.MechRemind) && p.ProbeInterval > 0 && s.allowsFinalProbe(p)
 }
 
-// remind sends m the accusation with a ping, because its suspicion has outlasted the shortest
-// timeout without enough confirmations. Probably m has refuted, and this node has missed every
-// copy. The ack brings the refutation. This node reminds one member in each ProbeInterval.
+// remind pings m with the suspect message, because the suspicion has outlasted the minimum timeout
+// without enough confirmations. Probably m has refuted and this node has missed every copy, so the
+// ack will bring the refutation. This node sends at most one reminder per ProbeInterval.
 func (c *Core) remind(now time.Time, m *member) {
 	detailsOf(m).suspicion.remindAt = now.Add(remindIntervals * c.p.ProbeInterval)
 	if now.Sub(c.reminded) >= c.p.ProbeInterval && detailsOf(m).probe == nil {
@@ -89,18 +96,19 @@ func (c *Core) remind(now time.Time, m *member) {
 	}
 }
 
-// remindIntervals is the number of ProbeIntervals between two reminders of one member. At 30 %
-// loss half of them fail, and a suspicion among 64 members has time for 18.
+// remindIntervals is the number of probe intervals between two pings that remind a suspect to
+// refute. At 30 % packet loss half of them fail, and a suspicion among 64 members has time for 18.
 const remindIntervals = 2
 
-// maxExtensions limits by how much a suspicion can be put off in all, in shortest timeouts.
-// Without it, a node that hears one stray packet now and then would never notice that all
-// others have crashed. A leave message is put off that many times.
+// A node that was paused or cut off gives suspects more time, in all at most maxExtensions minimum
+// suspicion timeouts. Without a limit, a node that receives a stray packet now and then would never
+// notice that all others have crashed. The check of a leave message can also be extended
+// maxExtensions times.
 const maxExtensions = 2
 
-// extend returns the new end of a suspicion that was to end at the time end. This node
-// could not hear a refutation for the time lost, so it keeps listening for as long, but
-// no longer than the shortest timeout.
+// extend postpones a suspicion that was due at end, and returns the new end. lost is how long this
+// node was paused or cut off, and could not receive a refutation. The suspect gets that long from
+// now, but at most the minimum timeout. The added time is taken from extensionLeft.
 func (s *suspicion) extend(now, end time.Time, lost time.Duration) time.Time {
 	end = swim.MaxTime(now, end)
 	more := min(now.Add(min(lost, s.min)).Sub(end), s.extensionLeft)
@@ -111,8 +119,8 @@ func (s *suspicion) extend(now, end time.Time, lost time.Duration) time.Time {
 	return end.Add(more)
 }
 
-// confirm counts an accusation by another member. It returns false if that changes
-// nothing: the member was counted before, or there are enough confirmations.
+// confirm counts the named member's suspect message as a confirmation. It returns false if that
+// member was counted before, or if there are enough confirmations already.
 func (s *suspicion) confirm(from string) bool {
 	if len(s.confirmers) >= s.k+s.extra || s.suspectedBy(from) {
 		return false
@@ -121,13 +129,13 @@ func (s *suspicion) confirm(from string) bool {
 	return true
 }
 
-// suspectedBy reports whether a member is the accuser or one of those that confirmed.
+// suspectedBy reports whether the named member has raised or confirmed the suspicion.
 func (s *suspicion) suspectedBy(from string) bool {
 	return from == s.accuser || slices.Contains(s.confirmers, from)
 }
 
-// deadline returns when the accused is declared dead unless it refutes. Confirmations
-// only move it closer.
+// deadline returns when the suspect is declared dead unless it refutes. Confirmations can only make
+// the deadline earlier.
 func (s *suspicion) deadline() time.Time {
 	end := s.start.Add(s.timeout())
 	if !s.notAfter.IsZero() && s.notAfter.Before(end) {
@@ -136,16 +144,16 @@ func (s *suspicion) deadline() time.Time {
 	return swim.MaxTime(end, s.notBefore)
 }
 
-// timeLeft returns how long the accused still has to refute, for its evidence.
+// timeLeft returns how long the suspect still has to refute, for the Evidence shown to users.
 func (s *suspicion) timeLeft(now time.Time) time.Duration {
 	end := s.deadline()
-	if s.finalProbe != nil { // confirmations do not move the end of a final probe
+	if s.finalProbe != nil { // the last ping is running, and its deadline is fixed
 		end = s.timer.At()
 	}
 	return max(0, end.Sub(now))
 }
 
-// timeout returns how long the suspicion lasts with the present confirmations.
+// timeout returns the suspicion timeout for the current number of confirmations.
 func (s *suspicion) timeout() time.Duration {
 	if s.k < 1 {
 		return s.min
@@ -160,11 +168,13 @@ func (s *suspicion) timeout() time.Duration {
 	return max(timeout, s.min)
 }
 
-// setSuspicionTimer sets the timer of m's suspicion: to the next reminder, the final probe or the end.
+// setSuspicionTimer schedules the next step of m's suspicion: reminding m to refute, asking peers
+// whether m is dead, pinging m a last time, or the timeout.
 func (c *Core) setSuspicionTimer(now time.Time, m *member) {
 	sp := detailsOf(m).suspicion
 	if sp.suspectedBy(c.p.Name) && c.claims.of(m) != nil && sp.max > c.p.ShortestSuspicion(c.table.Len()) {
-		// The others may know the member at its new address already, and then none of them confirms.
+		// Use the minimum timeout, because m seems to have moved to another address. Members that
+		// already know the new address would never confirm the suspicion.
 		sp.max = c.p.ShortestSuspicion(c.table.Len())
 	}
 	due := c.finalProbeDue(m)
@@ -177,16 +187,19 @@ func (c *Core) setSuspicionTimer(now time.Time, m *member) {
 	c.timers.Set(now, &sp.timer, due)
 }
 
-// suspicionTimer handles the timer of a suspect.
+// suspicionTimer is the timerHandler of a member's suspicion.
 type suspicionTimer struct{ member *member }
 
-// onTimer reminds the suspect, starts its final probe or, after that, declares it dead.
+// onTimer runs the step of the suspicion that is due. The last step declares the suspect dead.
+//
+// A node that receives nothing could not hear a refutation, so it postpones the step until its
+// isolation timeout expires. A node short of CPU time waits up to the maximum suspicion timeout.
 func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 	m := t.member
 	sp := detailsOf(m).suspicion
 	if f := detailsOf(m).leaveCheck; f != nil {
-		// The leave check decides, because m may not have been asked yet. Its end removes this
-		// timer.
+		// m may have left rather than failed, so postpone the timeout until its leave message has
+		// been checked. That check may not have pinged m yet. Its end removes this timer.
 		c.timers.Set(now, &sp.timer, swim.MaxTime(now, f.expires).Add(maxLeaveCheckTime))
 		return
 	}
@@ -206,8 +219,9 @@ func (t suspicionTimer) onTimer(c *Core, now time.Time) {
 	c.declareDead(now, m, sp.declaredDead && sp.refused && len(sp.witnesses) > 0)
 }
 
-// runDueStep takes the step that is due while no final probe of m runs: a reminder, the start of
-// that probe, or the last ping of an unheard member. It reports whether the verdict must wait.
+// runDueStep takes the next step before m is declared dead: asking peers whether m is dead,
+// reminding m to refute, or pinging m a last time. It returns true if m must not be declared dead
+// yet.
 func (s *suspicion) runDueStep(c *Core, now time.Time, m *member) (waits bool) {
 	if s.capped > 0 && c.refutationsMayBeLate() {
 		s.capped = 0
@@ -226,7 +240,7 @@ func (s *suspicion) runDueStep(c *Core, now time.Time, m *member) (waits bool) {
 		return true
 	}
 	if detailsOf(m).unverified && c.mayPingUnverified(now, m) {
-		c.pingSuspect(m, c.pings.newSeq()) // only a refutation counts, not the ack
+		c.pingSuspect(m, c.pings.newSeq()) // the ack is ignored; only a refutation saves m
 		s.notBefore = now.Add(c.p.ProbeTimeout)
 		c.setSuspicionTimer(now, m)
 		return true
@@ -234,21 +248,25 @@ func (s *suspicion) runDueStep(c *Core, now time.Time, m *member) (waits bool) {
 	return false
 }
 
-// maxDeadline returns when the longest timeout ends.
+// maxDeadline returns when the maximum suspicion timeout expires, whatever the confirmations.
 func (s *suspicion) maxDeadline(c *Core) time.Time {
 	timeout := s.max
 	if _, shortest, longest := c.p.SuspicionTimes(c.table.Len()); timeout > shortest {
-		timeout = max(timeout, longest) // in a mass start, the table has grown since the accusation
+		timeout = max(timeout, longest) // in a mass start, the cluster has grown meanwhile
 	}
 	return s.start.Add(timeout)
 }
 
-// extendWhileCPUStarved puts the verdict on m off, by left at most, because the refutation may wait in a
-// queue. The members that confirmed may be starved too, so only the longest timeout binds.
+// extendWhileCPUStarved delays declaring m dead, by at most left. This node is short of CPU time,
+// so m's refutation may be waiting unread. Confirmations do not shorten the delay, because their
+// senders may be short of CPU time too.
 func (s *suspicion) extendWhileCPUStarved(c *Core, now time.Time, m *member, left time.Duration) {
-	if s.finalProbe != nil && s.declaredDead { // the verdict comes only once, so its final probe must go on
+	// Keep waiting for the answer to m's last ping. Another member's dead message started that
+	// ping, and would not start a second one.
+	if s.finalProbe != nil && s.declaredDead {
 		c.timers.Set(now, &s.timer, now.Add(min(left, c.p.ProbeInterval)))
-		s.finalProbe.pingOverStream(c, now, now.Add(min(left, s.min)), s.finalProbe) // a refusal ends the wait
+		// Try TCP again, because a refused connection would end the wait early.
+		s.finalProbe.pingOverStream(c, now, now.Add(min(left, s.min)), s.finalProbe)
 		return
 	}
 	if s.finalProbe != nil {
@@ -258,18 +276,21 @@ func (s *suspicion) extendWhileCPUStarved(c *Core, now time.Time, m *member, lef
 	c.setSuspicionTimer(now, m)
 }
 
-// inSecondQuarter reports whether the second quarter of the shortest timeout is running.
+// inSecondQuarter reports whether the suspicion is between 25 % and 50 % of its minimum timeout.
 func (s *suspicion) inSecondQuarter(now time.Time) bool {
 	return now.Sub(s.start) >= s.min/4 && now.Sub(s.start) < s.min/2
 }
 
-// forwardFailures tells the next alive member in the order of ranks the recent accusations and verdicts, while a tenth of the
-// members are accused. Gossip misses a node now and then, because much of it goes to members that have failed. That node
-// would report the death most of a suspicion later than the others. But each living member is the next one of another.
+// forwardFailures makes sure that every alive member hears of a mass failure, in which at least a
+// tenth of the members are suspect or dead. Much gossip then goes to failed members, and a node
+// that it misses would report a death almost a suspicion timeout late. So each node also sends
+// recent suspect and dead messages to its successor, the next alive member by name hash.
 //
-// An accusation goes out in the second quarter of the shortest timeout. By then the failed members are known, and
-// earliestRemoteDead will still end soon after the verdict. forwardFailures sends no more than one round of gossip.
-// With repairs of the list alone, 3 of the 40 runs in TestAblation need over 12 s, instead of none.
+// A suspect message is forwarded in the second quarter of the minimum timeout. By then the failed
+// members are known, and the successor's suspicion still starts early enough for it to accept the
+// dead message soon after that arrives (earliestRemoteDead). One call sends no more than one gossip
+// round. With anti-entropy syncs alone, 3 of the 40 runs in TestAblation need over 12 s; with
+// forwarding, none does.
 func (c *Core) forwardFailures(now time.Time) {
 	t := &c.table
 	many := t.Count(swim.Suspect)+t.Count(swim.Dead) >= max(gossip.ManySuspects, t.Len()/10)

@@ -7,8 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The pings in this file measure something for the program. No member is suspected because of them. Each method
-// returns a ticket, which is zero if maxPings are waiting already.
+// The pings in this file are measurements for the program, and never cause a suspicion. Each method
+// returns a ticket, which is zero if maxPings pings are already in progress.
 
 // userPing is a ping that the program waits for. It begins with a call of Ping or one of its
 // variants, and sends one direct or indirect ping. It ends, and completes its ticket, when the ack
@@ -32,7 +32,8 @@ func (c *Core) Ping(now time.Time, to swim.Endpoint) swim.Ticket {
 	})
 }
 
-// PingFor sends a ping without gossip, which asks for a part of n's probe log unless want is empty.
+// PingFor sends n a ping without gossip. If want is not empty, the ping requests that part of n's
+// log of recent probes.
 func (c *Core) PingFor(now time.Time, n *swim.Node, want []byte) swim.Ticket {
 	return c.startPing(now, c.p.ProbeTimeout, func(seq uint32) {
 		c.fx.SendToNode(n, c.appendSourced(c.fx.Buf, &wire.Ping{SeqNo: seq, Node: wire.Bytes(n.Name), Want: want})).Seq = seq
@@ -47,7 +48,7 @@ func (c *Core) PingUnder(now time.Time, n *swim.Node, key [4]byte) swim.Ticket {
 	})
 }
 
-// PingThrough asks helper to ping target. It waits one ProbeTimeout for each of the two round trips.
+// PingThrough asks peer to ping target. It waits one ProbeTimeout for each of the two round trips.
 func (c *Core) PingThrough(now time.Time, peer, target *swim.Node) swim.Ticket {
 	return c.startPing(now, 2*c.p.ProbeTimeout, func(seq uint32) {
 		c.fx.SendToNode(peer, c.appendIndirectPing(c.fx.Buf, seq, target, true)).Seq = seq
@@ -79,7 +80,7 @@ func (u *userPing) onAck(c *Core, _ time.Time, in *swim.Message) {
 }
 
 func (u *userPing) onNack(_ *Core, _ time.Time, _ swim.Endpoint) {
-	u.nacked = true // a late ack still counts
+	u.nacked = true // keep waiting, because a late ack is still accepted
 }
 
 func (u *userPing) onSendFailed(c *Core, _ time.Time, _ uint32) {
@@ -92,7 +93,7 @@ func (u *userPing) onTimer(c *Core, _ time.Time) {
 
 func (u *userPing) count(w *waits, _ uint32) { w.pings++ }
 
-// Find returns the member with that name, which may be gone, or nil.
+// Find returns the member with that name, even if it is gone, or nil if the name is unknown.
 func (c *Core) Find(name string) *swim.Node {
 	if m := c.table.Named(name); m != nil {
 		return &m.Record().Node

@@ -10,66 +10,74 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A wire is an idle stream between two members. When a process dies, its kernel ends its
-// streams, so the other ends learn of the crash at once. Each member opens a wire to the next
-// Params.Wires members in the order of ranks. With two, each member has four neighbours:
+// This file maintains the idle TCP connections for fast crash detection (Config.Wires). When a
+// process dies, its kernel closes its connections, so the other ends learn of the crash at once,
+// without waiting for probes and a suspicion timeout.
+//
+// The members form a ring in the order of their ranks, which are hashes of their names. Each member
+// connects to the next Params.Wires members. With two, each member has four neighbours, as c has
+// here:
 //
 //	   ┌───────────┐ ┌───────────┐
 //	   a     b ───► c ───► d     e
 //
-// A member that closes a wire on purpose sends a close notification first. A wire that is closed
-// without a close notification is broken, and starts a crash check: see crash_check.go. A reset
-// starts none, because firewalls send resets, and neither does a wire through a proxy: see
-// swim.PathOf.
+// A member that closes a connection on purpose sends a close notification first. A connection that
+// is closed without one is "broken", and starts a crash check (crash_check.go). A TCP reset starts
+// none, because firewalls send resets. Connections through a proxy are not used, because they also
+// close when only the proxy exits.
 
 const (
-	// maxAccepted is how many wires of other members this node keeps. It leaves room for members
-	// whose tables differ from that of this node.
+	// maxAccepted is how many idle connections this node accepts from other members. It leaves room
+	// for members whose lists differ from this node's.
 	maxAccepted = 2 * swim.MaxWires
 
-	// After a wire has ended or could not be opened, the next attempt comes one ProbeInterval
-	// later. The pause doubles with each failure, up to maxRedialDelay intervals.
+	// After a connection has ended or could not be opened, the next attempt comes one ProbeInterval
+	// later. The delay doubles with each failure, up to maxRedialDelay intervals.
 	maxRedialDelay = 60
 
-	// In a mass start, the neighbours change again and again. So a starved node opens a wire only to a member that has been
-	// its neighbour for starvedDialDelay rounds. If all waited for their recovery, the wires would starve them anew.
+	// A node short of CPU time waits starvedDialDelay probe intervals before it opens an idle
+	// connection to a new neighbour, because neighbours keep changing in a mass start. It does not
+	// wait for its own recovery: all nodes would then connect at once, and run short of CPU again.
 	starvedDialDelay = 6
 
-	// maxPreemptiveRefutes is how often broken wires can make this node call out in one ProbeInterval.
+	// When its idle connections break, this node refutes before any suspect message arrives. It
+	// does so at most maxPreemptiveRefutes times per ProbeInterval.
 	maxPreemptiveRefutes = 2
 
-	// The end of a wire starts no crash check within 1/justRefutedDivisor of the shortest ack
-	// timeout after a refutation: see IdleConnEnded.
+	// A connection that ends right after the member's refutation is not taken as a sign of a crash.
+	// "Right after" is within 1/justRefutedDivisor of the shortest ack timeout.
 	justRefutedDivisor = 10
 )
 
-// idleConn is this node's end of a wire.
+// idleConn is this node's end of an idle TCP connection for crash detection.
 type idleConn struct {
 	member *member
-	at     netip.AddrPort // the address of member when the wire was made
-	id     swim.DialID    // 0 during a pause
-	since  time.Time      // when the wire was opened; zero while it is not open
-	path   swim.ConnPath  // during a pause, that of the last attempt
+	at     netip.AddrPort // the member's address when the connection was made
+	id     swim.DialID    // 0 while waiting to redial
+	since  time.Time      // when the connection opened; zero while it is not open
+	path   swim.ConnPath  // direct, proxied, etc.; kept while waiting to redial
 
-	refuted  time.Time // when this node last read a refutation of the member
-	accepted bool      // the member has opened the wire
+	refuted  time.Time // when this node last received a refutation of the member
+	accepted bool      // the other member opened the connection
 
-	// Of a wire that this node opens, in rounds of probes:
-	delay     int // after the last failure
+	// The redial backoff of an outgoing connection, in probe rounds.
+	delay     int // the whole delay after the last failure
 	delayLeft int
 }
 
-// current reports whether the member is still where the wire leads.
+// current reports whether the member is alive or suspect, and still has the address that the
+// connection leads to.
 func (w *idleConn) current() bool { return !w.member.Gone() && w.member.Addr() == w.at }
 
-// unproven reports whether anybody may have opened the wire in the name of the member.
+// unproven reports whether the connection came from another host than the member's, so that anybody
+// may have opened it in the member's name.
 func (w *idleConn) unproven() bool { return w.accepted && w.path == swim.PathOtherHost }
 
-// idleConns holds the wires of a node.
+// idleConns holds the idle connections of this node.
 type idleConns struct {
 	ends    []*idleConn
-	broken  []brokenConn // the last maxAccepted
-	refutes int          // in this round of probes
+	broken  []brokenConn // the last maxAccepted connections that broke
+	refutes int          // refutations that broken connections caused in this probe interval
 }
 
 type brokenConn struct {
@@ -77,19 +85,19 @@ type brokenConn struct {
 	at     time.Time
 }
 
-// keepsWires reports whether this node opens and accepts wires.
+// keepsWires reports whether this node opens and accepts idle connections.
 func (c *Core) keepsWires() bool {
 	return c.self != nil && c.self.Record().AcceptsWires() && !c.leaving
 }
 
-// The two directions in the order of ranks.
+// The two directions around the ring that the members form when sorted by name hash.
 const (
 	following = 1
 	preceding = -1
 )
 
-// neighbours appends the n members with wires that are next to this node in one direction, or
-// as many as there are.
+// neighbours appends to dst up to n members that follow or precede this node in the order of name
+// hashes. It skips members that are gone, may be forged, or accept no idle connections.
 func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*member {
 	self := c.table.Position(c.self)
 	size := c.table.Len()
@@ -102,7 +110,7 @@ func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*mem
 	return dst
 }
 
-// hasAliveNeighbour reports whether one of the members that should have a wire with m is alive.
+// hasAliveNeighbour reports whether any member that should have an idle connection with m is alive.
 func (c *Core) hasAliveNeighbour(now time.Time, m *member) bool {
 	size := c.table.Len()
 	for _, direction := range []int{following, preceding} {
@@ -120,8 +128,9 @@ func (c *Core) hasAliveNeighbour(now time.Time, m *member) bool {
 	return false
 }
 
-// maintainConns closes the wires that are no longer needed, and opens one that is missing. It runs
-// in each round of probes, so members that come and go cause few streams.
+// maintainConns closes the idle connections that are no longer needed, and opens one that is
+// missing. It runs only once per probe round, so that frequent membership changes cause few
+// connections.
 func (c *Core) maintainConns(now time.Time) {
 	if !c.keepsWires() {
 		return
@@ -160,7 +169,8 @@ func (ws *idleConns) find(matches func(*idleConn) bool) *idleConn {
 	return nil
 }
 
-// close forgets the wires that match, and asks the shell for a close notification on the open ones.
+// close forgets the connections that match. Open ones are closed with a notification, so that the
+// other end does not assume a crash.
 func (ws *idleConns) close(fx *swim.Effects, matches func(*idleConn) bool) {
 	ws.ends = slices.DeleteFunc(ws.ends, func(w *idleConn) bool {
 		unwanted := matches(w)
@@ -171,8 +181,8 @@ func (ws *idleConns) close(fx *swim.Effects, matches func(*idleConn) bool) {
 	})
 }
 
-// IdleConnOpened says that the member has answered the request of a DialIdleConn. If it returns false, the
-// wire is of no use, and the shell must send a close notification.
+// IdleConnOpened tells the core that a member has accepted this node's idle connection. If it
+// returns false, the caller must close the connection with a close notification.
 func (c *Core) IdleConnOpened(now time.Time, id swim.DialID, path swim.ConnPath) (keep bool) {
 	w := c.wires.find(func(w *idleConn) bool { return w.id == id })
 	if w == nil {
@@ -185,13 +195,14 @@ func (c *Core) IdleConnOpened(now time.Time, id swim.DialID, path swim.ConnPath)
 	return path != swim.PathProxied
 }
 
-// AcceptIdleConn handles the request for a wire. from is what this node sees of the other end.
-// AcceptIdleConn returns the ID of the wire, or 0 to refuse it. The opener must learn the path if the wire is
-// accepted or proxied.
+// AcceptIdleConn handles another member's request for an idle connection. from describes the other
+// end as this node sees it. AcceptIdleConn returns the connection's ID, or 0 to refuse it. The
+// shell must send the returned path to the requester if the connection is accepted or goes through
+// a proxy.
 //
-// A member behind a NAT, or with several interfaces, connects from another host than it
-// announces. Its wire is accepted, because the member learns from it when this node crashes.
-// But that wire starts no crash check here, and never takes the place of another one.
+// A member behind a NAT, or with several interfaces, connects from another host than it advertises.
+// Its connection is accepted, so that the member can detect a crash of this node. But if that
+// connection breaks, this node assumes no crash. Nor does the connection ever replace another one.
 func (c *Core) AcceptIdleConn(now time.Time, from swim.Opener, req *wire.Ping) (swim.DialID, swim.ConnPath) {
 	m := c.table.Find(req.SourceNode)
 	w := &idleConn{member: m, at: swim.AddrPort(req.SourceAddr, req.SourcePort), since: now, accepted: true}
@@ -229,14 +240,15 @@ func (ws *idleConns) accepted() (n int) {
 	return n
 }
 
-// IdleConnEnded says that a wire has ended, or could not be opened.
+// IdleConnEnded tells the core that an idle connection has ended or could not be opened. If it
+// closed without notice, this node checks whether the member has crashed.
 func (c *Core) IdleConnEnded(now time.Time, id swim.DialID, how swim.ConnEnding) {
 	w := c.wires.find(func(w *idleConn) bool { return w.id == id })
 	if w == nil {
 		return
 	}
-	// If a wire ends at once, the other member may have given up before it knew that the wire
-	// was open.
+	// A connection that ends at once is no sign of a crash: the other member may have given up
+	// before it learned that the connection was open.
 	established := !w.since.IsZero() && now.Sub(w.since) >= c.p.ShortestAckTimeout()
 	if established {
 		w.delay = 0
@@ -250,12 +262,13 @@ func (c *Core) IdleConnEnded(now time.Time, id swim.DialID, how swim.ConnEnding)
 		return
 	}
 	if w.unproven() && !c.lacksConnFrom(now, w.member) {
-		return // probably somebody else opened it in the member's name
+		return // somebody else probably opened the connection in the member's name
 	}
 	c.recordBrokenConn(now, w.member)
-	// After a pause, this node may read a new process's refutation just before it sees the old
-	// process's wire end. That end must start no crash check.
-	// So a crash within milliseconds after a refutation may be detected only after the suspicion timeout.
+	// Ignore a connection that ends just after the member has refuted. After a pause, this node may
+	// read a restarted member's refutation before it sees the old process's connection end. The
+	// price is that a crash within milliseconds of a refutation may be detected only after the
+	// suspicion timeout.
 	justRefuted := now.Sub(w.refuted) < c.p.ShortestAckTimeout()/justRefutedDivisor
 	provenPath := w.path != swim.PathUnchecked && !w.unproven()
 	if how == swim.ConnClosed && provenPath && !justRefuted {
@@ -263,7 +276,7 @@ func (c *Core) IdleConnEnded(now time.Time, id swim.DialID, how swim.ConnEnding)
 	}
 }
 
-// recordRefutation records on the wires to m that m has refuted: see IdleConnEnded.
+// recordRefutation stores the time of m's refutation in the connections to m, for IdleConnEnded.
 func (ws *idleConns) recordRefutation(now time.Time, m *member) {
 	for _, w := range ws.ends {
 		if w.member == m {
@@ -272,16 +285,18 @@ func (ws *idleConns) recordRefutation(now time.Time, m *member) {
 	}
 }
 
-// lacksConnFrom reports whether m should have opened a wire to this node, and none is open. Otherwise
-// an unproven wire that has ended was probably a non-member's, and is no reason to call out.
+// lacksConnFrom reports whether m should have an idle connection open to this node, but has none.
+// If so, a connection in m's name that has just ended was probably m's own, even if it came from
+// another host.
 func (c *Core) lacksConnFrom(now time.Time, m *member) bool {
 	return c.wires.find(func(w *idleConn) bool { return w.accepted && w.member == m }) == nil &&
 		slices.Contains(c.neighbours(nil, now, preceding, c.p.Wires), m)
 }
 
-// recordBrokenConn notes that the wire to m has broken, and schedules refuteToNeighbours. The
-// delay lets the neighbours notice their broken wires first. Otherwise they would accuse the new
-// incarnation. Their verdict waits longer: see declareDue.
+// recordBrokenConn records that the idle connection to m has broken. The other end may take that
+// for a crash of this node, so it schedules a refutation. The short delay lets the neighbours see
+// the break first, or they would suspect the new incarnation. They wait longer than that before
+// they declare this node dead (declareDue).
 func (c *Core) recordBrokenConn(now time.Time, m *member) {
 	w := &c.wires
 	w.broken = append(w.broken[max(0, len(w.broken)+1-maxAccepted):], brokenConn{m, now})
@@ -290,11 +305,13 @@ func (c *Core) recordBrokenConn(now time.Time, m *member) {
 	}
 }
 
-// refuteToNeighbours refutes in advance if this node has lost enough wires for its neighbours to
-// declare it dead. A proxy that was not found may have closed the wires, and members of 0.1.0 take even a
-// reset for a crash. A firewall may now reject everything, so that this
-// node would not hear the accusation. The neighbours get the refutation directly, because they
-// decide. A wire does not count if another witness confirms that its member has crashed.
+// refuteToNeighbours refutes before any suspect message arrives, if enough idle connections have
+// broken for the neighbours to declare this node dead. The refutation goes directly to them.
+// Connections to members that have really crashed are not counted.
+//
+// A healthy node can look crashed: an undetected proxy may close its connections, and members that
+// run 0.1.0 treat even a reset as a crash. It cannot wait for the suspect message, because a
+// firewall may now reject all incoming traffic.
 //
 // If this node cannot send at that moment either, the exit of such a proxy is reported as a crash:
 // after about 0.15 s if the port refuses connections, and otherwise after 2 s. After a short outage
@@ -310,7 +327,7 @@ func (c *Core) refuteToNeighbours(now time.Time) {
 		return crashed || b.member.Gone() || now.Sub(b.at) > c.p.CrashCheckTime()+c.p.ProbeTimeout
 	})
 	if incarnationsLeft(now, c.incarnation) < ownRoom+swim.PreemptiveRefuteStep-1 {
-		return // wires can break faster than the limit of incarnations rises
+		return // members would reject a higher incarnation; their limit rises only slowly
 	}
 	if len(w.broken) < max(1, c.witnessesNeeded()) || w.refutes == maxPreemptiveRefutes || c.leaving {
 		return
@@ -326,7 +343,8 @@ func (c *Core) refuteToNeighbours(now time.Time) {
 	}
 }
 
-// Witnessing reports whether enough members have a wire whose end would tell them of a crash of this node.
+// Witnessing reports whether enough members have an idle connection to this node to confirm its
+// crash, and if not, why.
 func (c *Core) Witnessing(now time.Time) swim.Witnessing {
 	if !c.keepsWires() {
 		return swim.WiresOff

@@ -7,44 +7,51 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// The program may say in which zone each member is. Then two of three packets of gossip, and two of three
-// push/pulls, stay in the zone of this node. The third goes to any member, as if there were no zones:
+// The program may say in which zone each member is. To save traffic between zones, two of three
+// gossip packets and push/pulls then stay in this node's zone. The third goes to any member.
+// "pattern" is the choice of patternTarget:
 //
 //	transmission   0         1        2         3        4         5        6 ...
 //	target         pattern   random   pattern   pattern  pattern   random   pattern
 //	among          all       zone     zone      all      zone      zone     all
 //
-// The first transmission follows the pattern through all members. So an update also reaches a member that is alone in
-// its zone, or about whose zone the nodes disagree. Transmission 3 follows a pattern through all members too,
-// because the first one may travel with a ping or an ack, and then misses its target in the pattern.
+// The first transmission follows the pattern across all members. So an update also reaches a member
+// that is alone in its zone, or about whose zone the nodes disagree. Transmission 3 does the same,
+// because the first one may be piggybacked on a ping or an ack, and then misses its target in the
+// pattern.
 //
-// Probes ignore zones, because a zone that fails as a whole must be found from outside. But one helper of a probe
-// is from a third zone, so that a cut between two zones does not look like a crash.
+// Probes ignore zones, because the failure of a whole zone must be detected from outside. But one
+// indirect ping goes through a third zone, so that a cut between two zones does not look like a
+// crash.
 
 const (
-	// One of anywhereEvery packets or push/pulls goes to any member.
+	// One in anywhereEvery packets or push/pulls goes to a member of any zone.
 	anywhereEvery = 3
 
-	// smallestZone is how many members the zone of this node must have to be preferred. In a smaller one,
-	// the same members would get the same update again and again.
+	// smallestZone is how many members the zone of this node must have to be preferred. In a
+	// smaller one, the same members would get the same update again and again.
 	smallestZone = 5
 
-	// nearTries is how many members of its zone this node tries for one target.
+	// nearTries is how many random members of its own zone this node tries in order to find one
+	// eligible target.
 	nearTries = 4
 
-	// thirdZoneTries is how many members this node tries for a helper in a third zone. With three equal zones
-	// it finds none in two of a million probes. More tries would overload a small third zone.
-	// Among n members, one that claims a zone of its own is asked in about 35 of n indirect probes, instead of 3.
+	// thirdZoneTries is how many random members are tried to find an indirect-ping peer outside
+	// both this node's zone and the target's. With three equal zones, the search fails twice in a
+	// million probes. More tries would overload a small third zone: among n members, one that is
+	// alone in its zone is already asked in about 35 of n indirect probes, instead of 3.
 	thirdZoneTries = 32
 )
 
-// TakeUnzoned returns up to limit members whose zone the shell must name with SetZone.
+// TakeUnzoned returns up to limit members whose zone is not known yet. The shell must call SetZone
+// for each.
 func (c *Core) TakeUnzoned(limit int) []*swim.Node { return c.table.TakeUnzoned(limit) }
 
-// SetZone says in which zone a member from TakeUnzoned is. An empty zoneName means none.
+// SetZone sets the zone of a member from TakeUnzoned. An empty zoneName means no zone.
 func (c *Core) SetZone(member, zoneName string) { c.table.SetZone(member, zoneName, c.self) }
 
-// Zoning returns what effect the zones have now. A member that waits for SetZone has no zone.
+// Zoning reports whether this node prefers its zone, and if not, why. A member that waits for
+// SetZone has no zone.
 func (c *Core) Zoning() swim.Zoning {
 	if !c.table.Zoned() {
 		return swim.Zoning{}
@@ -63,13 +70,15 @@ func (c *Core) Zoning() swim.Zoning {
 	return swim.Zoning{Preferred: near}
 }
 
-// prefersZone reports whether this node prefers the members of its zone. A NodeSelectionDelegate comes before zones.
+// prefersZone reports whether this node prefers the members of its zone. A NodeSelectionDelegate
+// overrides zones.
 func (c *Core) prefersZone() bool {
 	return c.table.Near() >= smallestZone && c.selection.Pool == nil && c.selection.Preferred == ""
 }
 
-// preferZone replaces random targets by eligible members of this node's zone, and returns the targets. It keeps
-// targets[anywhere], and every anywhereEvery-th target after that one.
+// preferZone replaces random targets with eligible members of this node's zone, and returns the
+// targets. So that some traffic reaches other zones, it keeps one in anywhereEvery, starting at the
+// index anywhere.
 func (c *Core) preferZone(targets []*member, anywhere int, eligible func(*member) bool) []*member {
 	for i := range targets {
 		if !c.prefersZone() || i%anywhereEvery == anywhere {
@@ -89,8 +98,9 @@ func (c *Core) preferZone(targets []*member, anywhere int, eligible func(*member
 	return targets
 }
 
-// patternMember returns the member at the distance of one of the steps of the pattern: among all members for the
-// first step and every anywhereEvery-th, and otherwise within the zone.
+// patternMember picks a gossip target at the given distance after this node, in the order of name
+// hashes. Step 0 and every anywhereEvery-th step count among all members. Other steps count only
+// within this node's zone.
 func (c *Core) patternMember(step int, distance func(members int) int) *member {
 	t := &c.table
 	if !c.prefersZone() || step%anywhereEvery == 0 {
@@ -99,8 +109,9 @@ func (c *Core) patternMember(step int, distance func(members int) int) *member {
 	return t.NearAfter(c.self, distance(t.Near()))
 }
 
-// preferThirdZone replaces the first of the random helpers by an eligible member that is neither in the zone of
-// this node nor in that of the target. It changes nothing if these two are in the same zone.
+// preferThirdZone replaces the first of the indirect-ping peers with an eligible member that is in
+// neither this node's zone nor the target's. It changes nothing if this node and the target are in
+// the same zone.
 func (c *Core) preferThirdZone(peers []*member, target *member, eligible func(*member) bool) {
 	if len(peers) == 0 {
 		return
