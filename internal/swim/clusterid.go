@@ -5,24 +5,24 @@ import (
 	"slices"
 )
 
-// ClusterIDs tell which cluster a node belongs to. Each node begins with a random id of
-// its own, because it begins as a cluster of one. When tables are merged, one id stays.
+// ClusterIDs identify the cluster that a node belongs to, so that a node does not merge with
+// another cluster that has taken over an old address. Each node begins with a random id, because it
+// begins as a cluster of one. When member lists are merged, both sides agree on one id.
 //
-// The first eight bytes are the present id. Former ids follow, because a partition can
-// begin while only a part of the members knows the new id. Two nodes belong to the same
-// cluster if they have any id in common.
+// The first eight bytes are the present id. Former ids follow, because a partition can begin while
+// only some members know the new id. Two nodes belong to the same cluster if they have any id in
+// common.
 //
-// The ids travel in the headers of push/pulls. Nodes of other implementations send none,
-// and ignore them. ClusterIDs are never modified once another goroutine can see them.
+// The ids travel in the headers of push/pulls. Nodes of other implementations send none, and ignore
+// them. ClusterIDs are never modified once another goroutine can see them.
 type ClusterIDs []byte
 
 const (
 	ClusterIDLen  = 8
-	MaxClusterIDs = 8 // with the present one; only a merge of two clusters adds one
+	MaxClusterIDs = 8 // including the present id; only a merge of two clusters adds one
 )
 
-// ReceivedIDs returns the whole ids in b, which came from the network, and no more than
-// MaxClusterIDs of them.
+// ReceivedIDs returns the complete ids in b, which came from the network, up to MaxClusterIDs.
 func ReceivedIDs(b []byte) ClusterIDs {
 	return b[:min(len(b)/ClusterIDLen, MaxClusterIDs)*ClusterIDLen]
 }
@@ -59,9 +59,9 @@ func listIDs(parts ...[]byte) (ids ClusterIDs) {
 	return ids
 }
 
-// Adopt puts an id before the others, as the present one. If there are too many, it replaces the
-// last present one. The oldest ids stay, because all members have them in common. Otherwise a
-// non-member that invents one id after the other could make a node forget them.
+// Adopt returns the ids with id in front, as the present one. If the list is full, id replaces the
+// previous present id. The oldest ids stay, because all members have them in common. Otherwise a
+// non-member that sends one forged id after another could make a node forget them.
 func (ids ClusterIDs) Adopt(id []byte) ClusterIDs {
 	if len(ids) == MaxClusterIDs*ClusterIDLen && !ids.contains(id) {
 		ids = ids[ClusterIDLen:]
@@ -69,8 +69,8 @@ func (ids ClusterIDs) Adopt(id []byte) ClusterIDs {
 	return listIDs(id, ids)
 }
 
-// Extend adds former ids. It leaves the last place to Adopt, which would otherwise replace the
-// present id, although that may be the only one that all members have in common.
+// Extend returns the ids with former ids appended. It leaves the last slot free, because Adopt
+// would otherwise replace the present id, which may be the only one that all members share.
 func (ids ClusterIDs) Extend(former ClusterIDs) ClusterIDs {
 	all := listIDs(ids, former)
 	return all[:min(len(all), max(len(ids), (MaxClusterIDs-1)*ClusterIDLen))]

@@ -11,67 +11,69 @@ import (
 type Evidence struct {
 	At   time.Time
 	Kind EvidenceKind
-	From string // the member that said so; empty if this node found out itself
+	From string // the member that reported it; empty if this node observed it itself
 	D    time.Duration
 	RTT  time.Duration
 	N    int
 }
 
-// EvidenceKind says what a piece of evidence is about, and which fields it uses.
+// EvidenceKind says what a piece of evidence is about. The comment of each kind names the fields of
+// Evidence that it uses.
 type EvidenceKind uint8
 
 const (
 	// The member did not answer a ping within D. It usually answers within RTT.
 	EvidenceAckLate EvidenceKind = iota
-	// N other members were asked to ping it.
+	// N other members were asked for an indirect ping of the member.
 	EvidenceHelpers
-	// A helper received no answer from it either.
+	// An indirect ping of the member got no answer either.
 	EvidenceNack
-	// It did not answer a ping over a stream.
+	// The member did not answer a TCP ping.
 	EvidenceStreamFailed
-	// It answered a ping over a stream, but no packets.
+	// The member answered a TCP ping, but no UDP ping.
 	EvidenceStreamOK
 	// A probe ended after D without any answer. This node's health score was N.
 	EvidenceProbeFailed
-	// It answered after D, directly or through a helper.
+	// The member answered a direct or indirect ping after D.
 	EvidenceAck
-	// From suspects it. It has D to refute.
+	// From suspects the member, which has D to refute.
 	EvidenceAccused
-	// From suspects it too, which is confirmation N. It has D left to refute.
+	// From suspects the member too, which is confirmation N. The member has D left to refute.
 	EvidenceConfirmed
-	// A push/pull called it suspect or dead. It has D to refute.
+	// A push/pull listed the member as suspect or dead. It has D to refute.
 	EvidenceHearsay
-	// From declared it dead.
+	// From declared the member dead.
 	EvidenceDeclared
-	// It did not refute in time, with N confirmations.
+	// The member did not refute in time. The suspicion had N confirmations.
 	EvidenceExpired
-	// This node pings it a last time, and waits for D, before it declares it dead.
+	// This node sends the member a final probe, and waits for D before it declares it dead.
 	EvidenceLastLook
-	// It has answered a ping since it was accused, so it gets more time.
+	// The member has answered a ping since it became suspect, so it gets more time.
 	EvidenceSpared
-	// This node believes that it is dead.
+	// This node has marked the member as dead.
 	EvidenceDead
-	// It said that it leaves.
+	// The member announced that it leaves.
 	EvidenceLeft
-	// It is alive at incarnation N.
+	// The member is alive at incarnation N.
 	EvidenceRefuted
-	// This node itself did not run for D.
+	// This node itself did not run, or received nothing, for D.
 	EvidencePaused
-	// It failed a probe. This node doubted its own judgement and did not accuse it.
+	// The member failed a probe, but this node distrusted its own probes and did not suspect it.
 	EvidenceWithheld
-	// It came back after failing repeatedly. It is not shown to users for D.
+	// The member came back after failing repeatedly. It is hidden from users for D.
 	EvidenceHeld
-	// It is shown to users again.
+	// The member is shown to users again.
 	EvidenceShown
-	// Its wire to this node ended without a close notification.
+	// The member's crash-detection connection to this node ended without a close notification.
 	EvidenceWireBroken
-	// Its port refuses streams. N members, this node among them, have found it gone.
+	// The member's port refuses connections. N members, this node among them, could not reach it.
 	EvidenceRefused
-	// Its wires broke, and it has been silent since. N members have found it gone.
+	// The member has been silent since its crash-detection connections broke. N members could not
+	// reach it.
 	EvidenceVanished
-	// Its name has gone to a process at another address.
+	// The member's name has moved to a process at another address.
 	EvidenceMoved
-	// From has measured that it loses N percent of the pings. It is not shown to users.
+	// From has measured that the member loses N percent of the pings. It is hidden from users.
 	EvidenceLossy
 )
 
@@ -151,7 +153,7 @@ func seenBy(members int) string {
 	return fmt.Sprintf("seen by %d members", members)
 }
 
-// Explanation says why a member is believed to be in its state.
+// Explanation says why this node lists a member in its current state.
 type Explanation struct {
 	Node  string
 	State State
@@ -160,13 +162,15 @@ type Explanation struct {
 	// HeldUntil is not zero if the member is alive but hidden from users, because it has
 	// failed repeatedly. Its return is reported at this time if it stays alive.
 	HeldUntil time.Time
-	// LossPercent is not zero if the member is hidden because it loses packets, as LossMeasuredBy has found.
+	// LossPercent is not zero if the member is hidden because it loses packets. LossMeasuredBy
+	// names the member that has measured the loss.
 	LossPercent    int
 	LossMeasuredBy string
-	// Penalty is one point for each failure, and halves every five minutes. Above 2.2 the
-	// next return is not reported at once.
+	// Penalty is the flap penalty: one point for each failure, halved every five minutes. Above 2.2
+	// the member's next return is not reported at once.
 	Penalty float64
-	// Evidence is the last maxEvidence pieces, the oldest first. It is empty if the
-	// member was never in doubt, or if more than maxExplained others have been since.
+	// Evidence holds the last 32 pieces (maxEvidence in package core), oldest first. It is empty if
+	// the member never had trouble, or if more than maxExplained other members have had trouble
+	// since.
 	Evidence []Evidence
 }

@@ -7,39 +7,68 @@ import "slices"
 type Mechanism uint32
 
 const (
-	MechAwareness       Mechanism = 1 << iota // Lifeguard, LHA-Probe: a node in bad health probes more slowly
-	MechConfirmations                         // Lifeguard, LHA-Suspicion: a suspicion is long until others confirm it
-	MechBuddy                                 // Lifeguard, buddy system: a ping to a suspect carries the accusation
-	MechEagerGossip                           // updates are sent at once, not at the next tick
-	MechPauseCheck                            // a node whose process was stopped gives the others the lost time back
-	MechVerify                                // a suspect gets a last ping before it is declared dead
-	MechAdaptiveTimeout                       // helpers are asked when an ack is late for this member
-	MechDeafness                              // a node that receives nothing accuses nobody
-	MechCoordinated                           // the members take turns, so each is probed once per interval
-	MechFollowUp                              // after a failure, the nodes that noticed it probe more members
-	MechPattern                               // half of the gossip follows a pattern that leaves no member out
-	MechTellAccused                           // a suspect or dead member that sends a ping is told what is said about it
-	MechRefuteAgain                           // an accusation that has been refuted is answered with the same refutation
-	MechDamping                               // a member that keeps failing is held after its return
-	MechCallOut                               // a node that receives nothing refutes in advance what others will say
-	MechDoubt                                 // a node whose probes or accusations all prove wrong accuses rarely
-	MechClaim                                 // a name may move to another address if the known address is silent
-	MechQuietJoin                             // what a node learned by joining is sent less often
-	MechPingAgain                             // a ping without an answer is repeated before helpers are asked
-	MechQuietConfirm                          // a confirmation is sent less often than the first accusation
-	MechStandIn                               // a node whose target is suspect also sends the probe of that target
-	MechHeard                                 // a member that has answered nobody gets pings only
-	MechWires                                 // idle streams to neighbours tell of crashes
-	MechLookAround                            // a witness of a crash also looks at the member that is its neighbour now
-	MechCap                                   // a confirmed suspicion lasts no longer than among 100 members
-	MechRemind                                // a suspect that few accuse is pinged, in case its refutation was lost
-	MechPassOn                                // while many fail, each node tells the next one its accusations and verdicts
-	MechChecksum                              // probes show that member lists differ, and a missed death is checked at once
+	// MechAwareness is Lifeguard's LHA-Probe: a node with a bad health score probes more slowly.
+	MechAwareness Mechanism = 1 << iota
+	// MechConfirmations is Lifeguard's LHA-Suspicion: a suspicion is long until others confirm it.
+	MechConfirmations
+	// MechBuddy is Lifeguard's buddy system: a ping to a suspect carries the suspect message.
+	MechBuddy
+	// MechEagerGossip sends updates at once, not at the next tick.
+	MechEagerGossip
+	// MechPauseCheck extends the deadlines of other members after this process was paused.
+	MechPauseCheck
+	// MechVerify gives a suspect a final probe before it is declared dead.
+	MechVerify
+	// MechAdaptiveTimeout sends indirect pings when an ack is later than the target's usual RTT.
+	MechAdaptiveTimeout
+	// MechDeafness keeps a node that receives nothing from suspecting anybody.
+	MechDeafness
+	// MechCoordinated coordinates the probe targets, so each member is probed once per interval.
+	MechCoordinated
+	// MechFollowUp makes the nodes that have noticed a failure probe more members.
+	MechFollowUp
+	// MechPattern sends half of the gossip along a fixed pattern that leaves no member out.
+	MechPattern
+	// MechTellAccused answers a ping from a suspect or dead member with the message about it.
+	MechTellAccused
+	// MechRefuteAgain answers an outdated suspect or dead message by repeating the refutation.
+	MechRefuteAgain
+	// MechDamping hides a flapping member for a while after its return.
+	MechDamping
+	// MechCallOut makes a node that receives nothing refute preemptively.
+	MechCallOut
+	// MechDoubt rate-limits suspect messages of a node whose probes fail or whose suspects refute.
+	MechDoubt
+	// MechClaim lets a name move to another address if the known address does not answer.
+	MechClaim
+	// MechQuietJoin gossips less often what a node has learned by joining.
+	MechQuietJoin
+	// MechPingAgain repeats an unanswered ping before indirect pings are sent.
+	MechPingAgain
+	// MechQuietConfirm gossips a confirmation less often than the first suspect message.
+	MechQuietConfirm
+	// MechStandIn makes a node that probes a suspect also probe that suspect's own target.
+	MechStandIn
+	// MechHeard sends only pings to an unverified member (one that has answered nobody yet).
+	MechHeard
+	// MechWires keeps idle TCP connections to neighbours, whose end reveals a crash.
+	MechWires
+	// MechLookAround makes a node that has detected a crash also check its new neighbour.
+	MechLookAround
+	// MechCap limits a confirmed suspicion to the timeout of a cluster of 100 members.
+	MechCap
+	// MechRemind pings a suspect with few confirmations, in case its refutation was lost.
+	MechRemind
+	// MechPassOn sends suspect and dead messages directly to the next member during a mass failure.
+	MechPassOn
+	// MechChecksum detects differing member lists in probes, and checks a missed death at once.
+	MechChecksum
 
 	MechAll = 1<<iota - 1
 )
 
-// Mechanisms returns the names that the mechanisms have in experiments and simulations, in the order of their bits.
+// Mechanisms returns the names that the mechanisms have in experiments and simulations, in the
+// order of their bits.
 func Mechanisms() []string {
 	return []string{
 		"awareness",

@@ -13,15 +13,16 @@ import (
 //   - a field in Message, a case in Decode and one in Core.Handle;
 //   - a flag in versions.go, because only members that have announced it may get the message;
 //   - a sender that checks this flag and calls Core.sendTo;
-//   - if it causes an answer, a case in the shell's packet.Reader.prepare, which bounds the answers to one packet.
+//   - if it causes an answer, a case in the shell's packet.Reader.prepare, which bounds the answers
+//     to one packet.
 
-// Message is one decoded message. Of the fields at the end only the one for its
-// Type is set. For TypeShortAlive that is Offer or Request. An ack that answers an inquiry has Alive
-// too. The bytes belong to the packet that contained the message.
+// Message is one decoded message. Of the fields from Ping on, only the one for its Type is set. For
+// TypeShortAlive that is Offer or Request. An ack that carries its sender's record sets Alive too.
+// The byte slices point into the received packet.
 type Message struct {
 	Type       wire.Type
-	Sealing    Sealing   // the version for the ack of this ping
-	Key        [4]byte   // the id of the key that opened the packet
+	Sealing    Sealing   // the encryption version for the ack of this ping
+	Key        [4]byte   // the id of the key that decrypted the packet
 	From       Endpoint  // where the packet came from
 	Received   time.Time // when the packet arrived
 	AckPayload []byte    // what the PingDelegate adds to the ack of this ping
@@ -37,7 +38,8 @@ type Message struct {
 	Request      wire.Request
 }
 
-// Decode reads the body of a message, which follows its type byte. A short record becomes an alive message.
+// Decode reads the body of a message, which follows its type byte. A short record (the compact
+// encoding of an alive message) gets TypeAlive.
 func (m *Message) Decode(t wire.Type, body []byte) (err error) {
 	m.Type = t
 	switch t {
@@ -71,8 +73,8 @@ func (m *Message) Decode(t wire.Type, body []byte) (err error) {
 	return err
 }
 
-// Release drops the references to the packet. For the most frequent types it clears only their field, because
-// clearing the whole Message takes a twentieth of the time of a ping.
+// Release drops the references to the packet. For the most frequent types it clears only their
+// field, because clearing the whole Message takes a twentieth of the time of a ping.
 func (m *Message) Release() {
 	switch m.Type {
 	case wire.TypePing:

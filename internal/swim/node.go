@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// State is what a node believes about a member.
+// State is the state in which a node lists a member.
 type State int
 
 // The states travel in push/pull messages and are never renumbered.
@@ -62,7 +62,8 @@ func (n *Node) AddrPort() netip.AddrPort { return AddrPort(n.Addr, n.Port) }
 
 func (n *Node) Endpoint() Endpoint { return Endpoint{Addr: n.AddrPort(), Name: n.Name} }
 
-// ReadsChecksum reports whether packets for the node may have a checksum. These came with protocol version 5.
+// ReadsChecksum reports whether packets for the node may have a checksum, which needs protocol
+// version 5.
 func (n *Node) ReadsChecksum() bool { return n.PMax >= 5 }
 
 // Address returns Addr and Port in the form of net.JoinHostPort.
@@ -79,7 +80,7 @@ func (n *Node) Address() string {
 // which lie next to each other in this order.
 func (n *Node) Vsn() []byte { return (*[6]byte)(unsafe.Pointer(&n.PMin))[:] }
 
-// AliveMessage returns the message that announces n. It borrows from n.
+// AliveMessage returns the message that announces n. The message shares memory with n.
 func (n *Node) AliveMessage(incarnation uint32, vsn []byte) wire.Alive {
 	return wire.Alive{Incarnation: incarnation, Node: wire.Bytes(n.Name), Addr: n.Addr, Port: n.Port, Meta: n.Meta, Vsn: vsn}
 }
@@ -91,14 +92,14 @@ func (n *Node) SetVersions(vsn []byte) {
 	}
 }
 
-// Record is a Node that belongs to the protocol. Once it is published, only the Roster
-// modifies it, and only place. Its own fields cost no memory: a Node takes 88 bytes, and Go
-// allocates 96 for it.
+// Record is a Node plus the fields that only the protocol needs. Once it is published, it is
+// immutable, except that the Roster changes its position. The extra fields cost no memory: a Node
+// takes 88 bytes, and Go allocates 96 for it.
 type Record struct {
 	Node
 	ip       [net.IPv4len]byte // where Addr points for IPv4; this saves an allocation
 	Flags    uint8             // the KnownFlags that the member has announced
-	position [3]byte           // read with Place; only the Roster uses it
+	position [3]byte           // index in the Roster plus 1, little-endian; read with Position
 }
 
 // Copy returns a copy that is in no Roster, and may be changed until it is published.

@@ -1,33 +1,33 @@
 package swim
 
-// Backlog holds the notices that users have still to be told. It gives them back in their
-// order, one by one, as long as fewer than BacklogLong wait.
+// Backlog holds the notices that still have to be delivered to the program. While fewer than
+// BacklogLong wait, it returns each of them, in order.
 //
-// When more wait, further notices are merged: the Backlog keeps, for each member, the
-// record that users see and the present one, and later tells the difference. So a member
-// has at most two notices to come, that it left and that it joined, and however slow the
-// user is, the notices told add up to the present members:
+// Further notices are merged, so that a slow delegate cannot use up the memory. For each member,
+// the Backlog keeps the record that users last saw and the current one, and later delivers the
+// difference. So a member has at most two merged notices, a leave and a join, and the delivered
+// notices always add up to the current members:
 //
 //	push ──► queue ──────────────────────────► Next
 //	   └───► changes, when the queue is full ──┘   after the queue
 //
 // The zero value is empty. It is not safe for concurrent use.
 type Backlog struct {
-	queue   []queued // queue[head:] waits; all of it is older than changes
+	queue   []queued // the waiting notices are queue[head:]; all are older than changes
 	head    int
 	members int // how many of queue[head:] change the list of members
 
-	changes     map[string]*change // by member
-	first, last *change            // the same, in the order in which they began
+	changes     map[string]*change // the merged notices, by member name
+	first, last *change            // the same as a linked list, oldest first
 }
 
 // BacklogLong is how many notices wait before the Backlog merges further ones.
 const BacklogLong = 1024
 
-// Position is where a notice stands among others.
+// Position is a notice's position in the order of delivery.
 type Position struct {
 	Number uint64 // grows from notice to notice
-	After  uint64 // the shell waits for this mark before it tells users; the Backlog only keeps it
+	After  uint64 // the shell first delivers the user messages up to this number
 }
 
 type queued struct {
@@ -35,15 +35,15 @@ type queued struct {
 	Position
 }
 
-// change is what has happened to a member since the queue was full. seen and now are never
+// change holds the merged notices of one member since the queue became full. seen and now are never
 // both nil, because then users would need no notice.
 type change struct {
 	Position
 	name       string
-	seen       *Record      // what users see, or nil
-	left       *Record      // if the member has left or died since: how
-	why        *Explanation // of left
-	now        *Record      // nil if the member is gone
+	seen       *Record      // the record that users last saw, or nil
+	left       *Record      // the record with which the member has left or died since, or nil
+	why        *Explanation // why it has left or died
+	now        *Record      // the current record; nil if the member is gone
 	updated    bool         // a merged notice was a NoticeUpdate
 	prev, next *change
 }
@@ -54,8 +54,8 @@ func (b *Backlog) Len() int { return len(b.queue) - b.head + len(b.changes) }
 // Changes returns how many of the notices that wait change the list of members.
 func (b *Backlog) Changes() int { return b.members + len(b.changes) }
 
-// Push adds a notice. It returns false if the notice takes no place of its own, because
-// it was merged, or left out. Conflicts and round trips are left out when many wait.
+// Push adds a notice. It returns false if the notice gets no entry of its own, because it was
+// merged or dropped. NoticeConflict and NoticePong are dropped while the queue is full.
 func (b *Backlog) Push(n *Notice, position Position) bool {
 	if len(b.changes) == 0 && len(b.queue)-b.head < BacklogLong {
 		b.queue = append(b.queue, queued{*n, position})
@@ -70,7 +70,7 @@ func (b *Backlog) Push(n *Notice, position Position) bool {
 	if c := b.changes[n.Node.Name]; c != nil {
 		c.add(n)
 		if c.seen == nil && c.now == nil {
-			b.remove(c) // it came and went, and users know nothing of it
+			b.remove(c) // the member joined and left before users heard of it
 		}
 		return false
 	}
@@ -98,7 +98,7 @@ func (c *change) add(n *Notice) {
 	}
 }
 
-// Oldest returns the place of the notice that Next returns.
+// Oldest returns the position of the notice that Next will return.
 func (b *Backlog) Oldest() (at Position, ok bool) {
 	switch {
 	case b.head < len(b.queue):
@@ -132,7 +132,7 @@ func (b *Backlog) Next() (n Notice, ok bool) {
 		n = Notice{Kind: NoticeLeave, Node: c.left, Was: c.seen, Why: c.why}
 		c.seen = nil
 		if c.now != nil {
-			return n, true // the same change now tells that the member joined
+			return n, true // c stays, so that the next call returns the member's join
 		}
 	case c.updated:
 		n = Notice{Kind: NoticeUpdate, Node: c.now, Was: c.seen}
@@ -143,9 +143,9 @@ func (b *Backlog) Next() (n Notice, ok bool) {
 	return n, true
 }
 
-// compact keeps the memory of the queue in proportion to what waits.
+// compact keeps the memory of the queue in proportion to the number of waiting notices.
 func (b *Backlog) compact() {
-	const small = 32 // what an empty queue keeps room for
+	const small = 32 // the capacity that an empty queue may keep
 	switch {
 	case b.head == len(b.queue) && cap(b.queue) > small:
 		b.queue, b.head = nil, 0

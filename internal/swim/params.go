@@ -6,9 +6,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Params are the settings and the identity of a Core. The shell makes them from Config,
-// with the defaults in place of zeros. It makes them anew before each timer step, because
-// programs change a Config while it is in use.
+// Params are the settings and the identity of a Core. The shell builds them from Config, with
+// defaults in place of zeros. It rebuilds them before each timer step, because programs change a
+// Config while it is in use.
 type Params struct {
 	Name            string // never changes
 	ProtocolVersion uint8
@@ -17,10 +17,10 @@ type Params struct {
 	DelegateVersion uint8
 	BindPort        uint16 // used for members that announce port 0
 
-	// SendsFromOwnPort says that the transport sends packets from the port at which it listens.
+	// SendsFromOwnPort is true if the transport sends packets from the port at which it listens.
 	SendsFromOwnPort bool
 
-	// RequiresNames says that the shell cannot send to an address without the name of the node there.
+	// RequiresNames is true if the shell needs a node's name, besides its address, to send to it.
 	RequiresNames bool
 
 	// Seal2 makes this node ask the other members for encryption version 2.
@@ -37,38 +37,39 @@ type Params struct {
 
 	SuspicionMult    int
 	SuspicionMaxMult int
-	PauseTolerance   time.Duration // upper limit for the shortest suspicion; 0: no limit
+	PauseTolerance   time.Duration // caps the shortest suspicion timeout; 0: no cap
 
-	Wires            int           // how many this node opens, at most MaxWires; never changes
-	RestartTolerance time.Duration // a crash check declares no member dead before this time
+	Wires            int           // crash-detection connections; up to MaxWires; never changes
+	RestartTolerance time.Duration // minimum time before a crash check declares a member dead
 
-	// FlaggedIncarnation is the first incarnation of a node that announces flags. Zero means 1.
+	// FlaggedIncarnation is the first incarnation of a node that announces flags in its version
+	// bytes (versions.go). Zero means 1.
 	FlaggedIncarnation uint32
 
 	GossipInterval time.Duration // 0: gossip travels only with pings and acks
-	GossipNodes    int           // members in each round; 0: as with GossipInterval 0
+	GossipNodes    int           // members in each round; 0 acts like GossipInterval 0
 	GossipToDead   time.Duration // Config.GossipToTheDeadTime: how long dead members get gossip
 	RetransmitMult int
 	UserPings      bool          // probes call a PingDelegate of the program
-	UserGossip     bool          // a Delegate may have broadcasts, so rounds are sent without updates too
-	PacketRoom     int           // bytes of messages, each with its length prefix, that fit into one datagram
-	Reclaim        time.Duration // Config.DeadNodeReclaimTime: how long a dead member keeps its name for its old address
+	UserGossip     bool          // a Delegate may have broadcasts, so idle rounds run too
+	PacketRoom     int           // bytes per packet for messages and their length prefixes
+	Reclaim        time.Duration // Config.DeadNodeReclaimTime: how long a dead name is reserved
 
 	PushPullInterval time.Duration // 0: no periodic push/pull
 	PushPullNodes    int           // members in each round; 0 means 1
-	AlwaysCompare    bool          // small tables are compared too
-	StateRepairs     bool          // the user state brings the broadcasts that a member has missed
+	AlwaysCompare    bool          // use delta sync even for a small member list
+	StateRepairs     bool          // exchanging the user state recovers broadcasts that were missed
 
-	FlapHold     time.Duration // how long a member that keeps failing is held after its return, the first time; 0: never
-	FlapHoldMult int           // the longest hold, in FlapHolds
+	FlapHold     time.Duration // how long a flapping member is hidden the first time; 0: never
+	FlapHoldMult int           // the longest such time, as a multiple of FlapHold
 
-	ConfirmNewcomers bool // a newcomer is reported when it has answered
-	KeepLossy        bool // no member is hidden because it loses packets
+	ConfirmNewcomers bool // report a new member to users only after it has answered
+	KeepLossy        bool // never hide a member for losing packets
 
-	HealInterval time.Duration // longest pause between attempts to reach lost members; 0: no attempts
-	HealFor      time.Duration // how long a lost member is looked for
+	HealInterval time.Duration // longest time between attempts to reach lost members; 0: none
+	HealFor      time.Duration // how long this node keeps trying to reach a lost member
 
-	Off Mechanism // what an experiment has switched off
+	Off Mechanism // the mechanisms that an experiment has switched off
 }
 
 // LAN returns the values of DefaultLANConfig. Scripts and simulations begin with them. A
@@ -87,36 +88,38 @@ func LAN() Params {
 	}
 }
 
-// These limits bound what the network can make a core keep. Each is far beyond what a
-// working cluster needs. What exceeds one is refused and counted.
+// These limits bound the memory that input from the network can make a core use. Each is far beyond
+// what a working cluster needs. Input that exceeds a limit is refused and counted.
 const (
 	MaxNameLen = 1024    // bytes; a name shares a datagram with its metadata
 	MaxMeta    = 512     // bytes of metadata
-	MaxMembers = 1 << 18 // table entries, dead members included: about 50 MB
+	MaxMembers = 1 << 18 // entries of the member list, dead members included: about 50 MB
 )
 
 // Sizes of a cluster at which the rules change.
 const (
-	// Up to FewMembers, tables are sent whole in each PushPullInterval, and gossip has no rules for load.
+	// Up to FewMembers, the whole member list is exchanged in each PushPullInterval, and gossip
+	// does not switch to its rules for heavy churn.
 	FewMembers = 32
 
-	// Above ManyMembers there are referrals, and the rules for a mass start.
+	// Above ManyMembers, a busy seed refers joining nodes to other members, and the rules for a
+	// mass start (many nodes starting at once) apply.
 	ManyMembers = 1000
 )
 
 // MaxWires is the highest value of Params.Wires.
 const MaxWires = 4
 
-// DefaultWires is the number of wires of a node on real sockets.
+// DefaultWires is the number of crash-detection connections that a node on real sockets opens.
 const DefaultWires = 2
 
-// A write that takes SlowWrite or longer is slow.
+// A write to the transport is considered slow if it takes SlowWrite or longer.
 const SlowWrite = 100 * time.Millisecond
 
 // IdentityPolicy says how this node treats the keys of members. The zero value ignores them.
 type IdentityPolicy struct {
 	On        bool
-	Authority bool // the shell checks certificates; otherwise they mean nothing here
+	Authority bool // the shell checks certificates; otherwise the core ignores them
 	Require   bool // a member needs a key, and with Authority a certificate
 }
 
@@ -138,14 +141,14 @@ func (p *Params) PortOf(port uint16) uint16 {
 	return port
 }
 
-// Zoning says what effect the zones have. It is zero until the shell has asked for zones.
+// Zoning describes how zones affect this node. It is zero until the shell has asked for zones.
 type Zoning struct {
-	Preferred int    // members of this node's zone, itself included, if it prefers them
-	Warning   string // why it does not, or how many members have no zone
-	Missing   bool   // this node has none
+	Preferred int    // members of this node's zone, itself included; 0 if it does not prefer them
+	Warning   string // why the zone is not preferred, or how many members have no zone
+	Missing   bool   // this node has no zone
 }
 
-// Flags returns the flags that the settings ask for.
+// Flags returns the flags that this node announces after its version bytes.
 func (p *Params) Flags() (flags uint8) {
 	if p.Seal2 {
 		flags |= FlagSeal2
@@ -154,19 +157,21 @@ func (p *Params) Flags() (flags uint8) {
 	if p.Wires > 0 && canCheckCrashes && p.Has(MechWires) {
 		flags |= FlagWires
 	}
-	if flags != 0 || p.Identity.On { // otherwise the record has no tail, like that of v0.7.0
+	// A node with nothing else to announce omits FlagShort too, so that its record looks like one
+	// of hashicorp/memberlist.
+	if flags != 0 || p.Identity.On {
 		flags |= FlagShort
 	}
 	return flags
 }
 
-// EndpointOf returns the address and the name in a state of a push/pull.
+// EndpointOf returns the address and the name of a member that a push/pull lists.
 func (p *Params) EndpointOf(s *wire.NodeState) Endpoint {
 	return Endpoint{Addr: AddrPort(s.Addr, p.PortOf(s.Port)), Name: string(s.Name)}
 }
 
-// PingsOverStream reports whether this node may ping n over a stream. Nodes answer such pings
-// since protocol version 3.
+// PingsOverStream reports whether this node may ping n over TCP. Nodes answer such pings since
+// protocol version 3.
 func (p *Params) PingsOverStream(n *Node) bool { return p.StreamPings && n.PMax >= 3 }
 
 // FirstIncarnation returns the incarnation with which this node starts.
@@ -177,10 +182,11 @@ func (p *Params) FirstIncarnation() uint32 {
 	return max(1, p.FlaggedIncarnation)
 }
 
-// Unnamed is the name of a node that is configured with the empty one. Members refuse the empty name,
-// because every node answers a ping for it. Like the empty name in v0.7.0, Unnamed stays the
-// same after a restart, and two nodes with it are in conflict.
+// Unnamed is the name of a node that is configured with the empty name. Members refuse the empty
+// name, because every node answers a ping for it. Like the empty name in hashicorp/memberlist,
+// Unnamed stays the same after a restart, and two nodes with it are in conflict.
 const Unnamed = "unnamed"
 
-// ShortOutage is the longest outage of a node's link that its own updates, events and queries survive without a push/pull.
+// ShortOutage is the longest outage of a node's link that its own updates, events and queries
+// survive without a push/pull.
 const ShortOutage = time.Second

@@ -8,13 +8,13 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Entry is a member of the table at one moment.
+// Entry is a snapshot of one member of the member list.
 type Entry struct {
 	Node        *Record
 	Incarnation uint32
 }
 
-// Wire returns the entry as it is sent. Its byte slices belong to room or to the immutable
+// Wire returns the entry in the wire format. Its byte slices point into room or into the immutable
 // Node, and must not be modified.
 func (r Entry) Wire(room *Versions) wire.NodeState {
 	n := r.Node
@@ -24,40 +24,42 @@ func (r Entry) Wire(room *Versions) wire.NodeState {
 	}
 }
 
-// SyncStep is what one side sends next. If Sync.Kind is zero, it sends nothing.
+// SyncStep is the next message that one side of a delta sync sends. If Sync.Kind is zero, that side
+// sends nothing.
 type SyncStep struct {
 	Sync    wire.Sync
 	Entries []Entry
 	Cluster ClusterIDs
 }
 
-// Ending says how a Comparison has ended.
+// Ending says how a delta sync (a push/pull of only the differences) has ended.
 type Ending uint8
 
 const (
-	Unfinished   Ending = iota // it goes on, or the stream has failed
-	Synced                     // both sides have all states that differ
-	TooDifferent               // whole tables must be exchanged
-	WholeTable                 // the listener does not compare, and has sent its table
+	Unfinished   Ending = iota // the sync continues, or the connection has failed
+	Synced                     // both sides have received all states that differ
+	TooDifferent               // the whole member lists must be exchanged instead
+	WholeTable                 // the listener has no delta sync, and has sent its whole list
 )
 
 // Seed is an address that the program gave to Join.
 type Seed struct {
 	Arg      string         // as the program wrote it
-	Addr     netip.AddrPort // invalid if Arg has a host name, or stands for a balancer
+	Addr     netip.AddrPort // invalid if Arg has a host name, or leads to a load balancer
 	Answered bool           // another node has answered there
 }
 
-// PeerInfo is what a node said in a push/pull in which this node sent no members.
+// PeerInfo is what a peer has reported in a push/pull in which this node sent no members. This node
+// uses it to decide whether the peer belongs to its cluster.
 type PeerInfo struct {
 	At      Endpoint // the address that was dialed
-	Cluster []byte   // from the header of the push/pull
-	Members int      // the length of the node's table
+	Cluster []byte   // the peer's cluster ids, from the header of the push/pull
+	Members int      // the length of the peer's member list
 	States  []wire.NodeState
 }
 
-// Itself returns the entry of the node that has answered, or nil if that is not known. Nodes of this library,
-// which have an id, send their own entry first.
+// Itself returns the peer's entry about itself, or nil if that cannot be identified. Nodes of this
+// library, which have a cluster id, send their own entry first.
 func (s *PeerInfo) Itself() *wire.NodeState {
 	if len(s.States) > 0 && (len(s.Cluster) > 0 || s.Members == 1) {
 		return &s.States[0]
@@ -70,7 +72,7 @@ func (s *PeerInfo) Itself() *wire.NodeState {
 	return nil
 }
 
-// HasLeft reports whether the node that has answered has left, so that no join makes it a member.
+// HasLeft reports whether the peer has left its cluster, so that a join cannot make it a member.
 func (s *PeerInfo) HasLeft() bool {
 	if itself := s.Itself(); itself != nil {
 		return State(itself.State) == Left
@@ -80,7 +82,7 @@ func (s *PeerInfo) HasLeft() bool {
 	})
 }
 
-// Names returns the names of the members for a log line.
+// Names returns the names of the peer's alive and suspect members, for a log line.
 func (s *PeerInfo) Names() string {
 	var seen NameList
 	for i := range s.States {

@@ -5,17 +5,19 @@ import (
 	"time"
 )
 
-// Most members that have been gone for long are pods that never return. So each search for lost members tries the
-// recent losses as if there were no others, and gives the older ones attempts of their own.
+// Most members that have been gone for long are pods that never return. They must not delay the
+// reconnection to members that failed recently. So recently lost members are retried as if there
+// were no others, and older ones have a separate schedule.
 const (
-	// LostTogether is the time within which losses count as equally old, like those of one partition.
+	// LostTogether is the time within which losses are treated as equally old, like those of one
+	// partition.
 	LostTogether = time.Minute
 
-	// alwaysRecent is how many of the last losses are recent at any age.
+	// alwaysRecent is how many of the latest losses are treated as recent, however old they are.
 	alwaysRecent = 4
 )
 
-// SplitLosses divides a list that has the oldest loss first.
+// SplitLosses divides all, which has the oldest loss first, into older and recent losses.
 func SplitLosses[T any](all []T, lostAt func(T) time.Time) (older, recent []T) {
 	i := max(0, len(all)-alwaysRecent)
 	for i > 0 && lostAt(all[len(all)-1]).Sub(lostAt(all[i-1])) < LostTogether {
@@ -24,8 +26,8 @@ func SplitLosses[T any](all []T, lostAt func(T) time.Time) (older, recent []T) {
 	return all[:i], all[i:]
 }
 
-// PickOlder picks one of the older losses, of which there must be some. It prefers the end of the list, but even the
-// oldest has half the chance that an even choice would give it.
+// PickOlder picks a random element of older, which must not be empty. It prefers the newer losses
+// at the end, but even the oldest has half the chance that a uniform choice would give it.
 func PickOlder[T any](rng *rand.Rand, older []T) T {
 	u := rng.Float64()
 	return older[len(older)-1-int(u*u*float64(len(older)))]

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// scaleUnit makes a whole number of the factor for the cluster's size, and keeps three decimals.
+// scaleUnit turns the factor for the cluster's size into an integer that keeps three decimals.
 const scaleUnit = 1000
 
-// SuspicionTimes returns, for a table of n members, the number of confirmations wanted
-// and the shortest and the longest timeout. The shortest grows with log10(n), as does the
-// time that gossip needs to reach all members, so that a refutation can arrive (SWIM,
-// section 4.2). A node that does not probe still hears accusations, and uses the default
-// ProbeInterval for them.
+// SuspicionTimes returns, for a cluster of n members, the number of confirmations wanted and the
+// shortest and the longest suspicion timeout. The shortest grows with log10(n), as does the time
+// that gossip needs to reach all members, so that a refutation can arrive (SWIM, section 4.2). A
+// node that does not probe still receives suspect messages, and uses the default ProbeInterval for
+// them.
 //
-// The comment of Config.SuspicionMult repeats the formula. The shell's suspicionRoom keeps the product from
-// overflowing.
+// The comment of Config.SuspicionMult repeats the formula. The shell limits the settings so that
+// the product cannot overflow.
 func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) {
 	k = p.SuspicionMult - 2
 	if n-2 < k || k < 0 {
@@ -32,22 +32,23 @@ func (p *Params) SuspicionTimes(n int) (k int, shortest, longest time.Duration) 
 	return k, shortest, time.Duration(p.SuspicionMaxMult) * shortest
 }
 
-// CanConfirm reports whether live members, which include the suspect and its accuser, are enough
-// to confirm a suspicion. Members that have left or failed stay in the list, but confirm nothing.
+// CanConfirm reports whether a cluster with live alive or suspect members is large enough to
+// confirm a suspicion. live includes the suspect and the member that suspects it.
 func (p *Params) CanConfirm(live int) bool {
 	k, _, _ := p.SuspicionTimes(live)
 	return k > 0
 }
 
-// ShortestSuspicion returns the shortest timeout of SuspicionTimes. The rules for deafness and for pauses use it too.
+// ShortestSuspicion returns the shortest timeout of SuspicionTimes. The rules for isolation and for
+// process pauses use it too.
 func (p *Params) ShortestSuspicion(n int) time.Duration {
 	_, shortest, _ := p.SuspicionTimes(n)
 	return shortest
 }
 
-// Confirmations returns how many confirmations shorten a suspicion among n members to shortest, and how many
-// further ones to capped, which is 0 if there is no cap. With a PauseTolerance, shortest is no longer than that, if
-// other members can confirm the suspicion.
+// Confirmations describes how a suspicion timeout among n members shrinks. After k confirmations it
+// is shortest, and after k+extra it is capped. capped is 0 if there is no cap (cappedSize). If k is
+// above 0, PauseTolerance also limits shortest.
 func (p *Params) Confirmations(n int) (k int, shortest time.Duration, extra int, capped time.Duration) {
 	k, shortest, _ = p.SuspicionTimes(n)
 	if !p.Has(MechConfirmations) {
@@ -71,23 +72,25 @@ func (p *Params) ConfirmedSuspicion(n int) time.Duration {
 	return cmp.Or(capped, shortest)
 }
 
-// cappedSize is the number of members above which a confirmed suspicion stops growing. SWIM
-// lets it grow because updates need more intervals in a larger cluster, but here a refutation is
-// everywhere within a fraction of an interval. But a larger cluster has more members that could be accused
-// wrongly. So each factor of ten takes one more confirmation.
+// cappedSize is the number of members above which the timeout of a confirmed suspicion stops
+// growing. SWIM lets it grow because updates need more intervals in a larger cluster, but here a
+// refutation reaches everybody within a fraction of an interval. A larger cluster does have more
+// members that could be suspected wrongly, so each factor of ten requires one more confirmation.
 const cappedSize = 100
 
-// crashCheckIntervals is how many ProbeIntervals a member may be silent after its wires broke.
+// crashCheckIntervals is how many ProbeIntervals a member may stay silent after its crash-detection
+// connections have broken.
 const crashCheckIntervals = 2
 
-// CrashCheckTime returns how long a crash check lasts if the member is silent. It leaves time for the
-// answer to a ping at the end of RestartTolerance.
+// CrashCheckTime returns how long a crash check (the pings after a crash-detection connection has
+// broken) lasts if the member stays silent. It leaves time for the ack to a ping that is sent at
+// the end of RestartTolerance.
 func (p *Params) CrashCheckTime() time.Duration {
 	return max(crashCheckIntervals*p.ProbeInterval, p.RestartTolerance+p.ProbeTimeout)
 }
 
-// ackTimeoutDivisor keeps ackTimeout from falling below ProbeTimeout/ackTimeoutDivisor,
-// because a garbage collection or a busy scheduler at the target is not a failure.
+// ackTimeoutDivisor sets the lower limit of the ack timeout, ProbeTimeout/ackTimeoutDivisor. There
+// is a limit because garbage collection or a busy scheduler at the target is not a failure.
 const ackTimeoutDivisor = 5
 
 func (p *Params) ShortestAckTimeout() time.Duration { return p.ProbeTimeout / ackTimeoutDivisor }

@@ -30,37 +30,39 @@ const (
 	TraceProbeEnd
 	// Node sent no ack in time. Other members are asked to ping it.
 	TraceProbeTimeout
-	// Node did not answer this node's pings, the helpers' pings or the stream.
+	// Node answered neither the direct pings, the indirect pings nor the TCP ping.
 	TraceProbeFailed
-	// Node answered a stream, but no packets.
+	// Node answered the TCP ping, but no UDP ping.
 	TraceStreamSaved
 	// Node was declared dead after a suspicion with N of Wanted confirmations.
 	TraceSuspicionFail
-	// Node was declared dead because its port refuses streams. N members have found it gone.
+	// Node was declared dead because its port refuses connections. N members could not reach it.
 	TraceRefused
-	// Node was declared dead because it has been silent since its wires broke. N is as above.
+	// Node was declared dead because it has been silent since its crash-detection connections
+	// broke. N members could not reach it.
 	TraceVanished
 	// N members fail together, so crash checks declare nobody dead for a while.
 	TraceManyCrashes
-	// The wire to Node broke, but Node lives.
+	// The crash-detection connection to Node broke, but Node is alive.
 	TraceFalseAlarm
-	// False alarms are frequent, so silence after a broken wire no longer counts.
+	// Crash-detection connections often break without a crash, so silence after a broken one no
+	// longer proves a crash.
 	TraceWiresReset
-	// This node refuted a message about itself. From is the type of the message: "alive",
-	// "suspect" or "dead". Node is the accuser or "push/pull", and for "alive" this node.
+	// This node refuted a message about itself. From is the type of the message: "alive", "suspect"
+	// or "dead". Node is the message's author or "push/pull", and for "alive" this node.
 	TraceRefuted
 	// Two addresses claim the name Node: From, which this node knows, and To. N is Node's
 	// State.
 	TraceConflict
-	// The members list another node, at the address From, under Node, this node's name.
+	// The members list this node's name, Node, for another node at the address From.
 	TraceNameTaken
-	// Node, which was said to leave, stays.
+	// A leave message about Node has arrived, but Node is still a member.
 	TraceStays
 	// Node has moved from the address From to To.
 	TraceReclaimed
 	// An alive message about Node was ignored because of its versions.
 	TraceVersion
-	// Node is not taken in because of its key or certificate, for Reason.
+	// Node is refused because of its key or certificate, for Reason.
 	TraceIdentity
 	// A record was not used because the member's key has not signed it.
 	TraceHearsay
@@ -70,24 +72,25 @@ const (
 	TracePaused
 	// This node receives nothing from any member.
 	TraceIsolated
-	// This node doubts its own judgement and keeps most accusations to itself.
+	// This node has become Doubtful: it distrusts its own probes, and rate-limits its suspect
+	// messages.
 	TraceDoubtful
-	// Node failed a probe and was not accused, because this node is in doubt.
+	// Node failed a probe but was not suspected, because this node is Doubtful.
 	TraceWithheld
-	// Node was about to be declared dead, but has answered a ping since it was accused.
+	// Node was about to be declared dead, but has answered a ping since it became suspect.
 	TraceSpared
 	// Node failed repeatedly. Its return is not shown to users for D.
 	TraceHeld
 	// A lost member or a seed was found at From, and with it the members Node.
 	TraceFound
-	// Where this node looked for a lost member or a seed, at From, it found another cluster
-	// with the members Node, and has not joined it.
+	// This node tried to reach a lost member or a seed at From, but found another cluster with the
+	// members Node. It has not joined that cluster.
 	TraceOtherCluster
 	// From sent this node a ping that was meant for the node named Node.
 	TraceOtherNode
 	// This node's health score has changed to N.
 	TraceHealth
-	// A message that a member is alive was accepted, or this node started or has new metadata.
+	// An alive message was accepted, or this node started or has new metadata.
 	TraceAlive
 	// A suspicion began.
 	TraceSuspect
@@ -97,15 +100,15 @@ const (
 	TraceGossip
 	// A message was not used, for Reason.
 	TraceDropped
-	// Node says that it cannot open a stream to this node.
+	// Node reports that it cannot open a TCP connection to this node.
 	TraceNoStream
 	// Node is hidden from users, because From has measured that it loses N percent of the pings.
 	TraceLossy
-	// Node is no longer hidden for that reason.
+	// Node is no longer hidden for packet loss.
 	TraceLossEnded
 	// This node, named Node, refuted the leave message that it had sent before its restart.
 	TraceRejoined
-	// This node compares lists with Node, because the checksums in probes keep differing.
+	// This node starts a delta sync with Node, because the checksums in probes keep differing.
 	TraceRepair
 )
 
@@ -120,7 +123,7 @@ func (v *Violation) Error() string { return v.Text }
 // Violations collects what the checks of the core and of its parts find.
 type Violations []error
 
-// Add notes that a rule is broken. The rule is a format for args.
+// Add records a violation. rule is a format string for args.
 func (v *Violations) Add(rule string, args ...any) {
 	*v = append(*v, &Violation{rule, fmt.Sprintf(rule, args...)})
 }

@@ -6,33 +6,35 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A member announces six version bytes, which users see. More may follow: the tail. Its first
-// byte holds flags that say what the member can do beyond the protocol of v0.7.0.
+// A member announces six version bytes, which users see. Any further bytes are called the tail. Its
+// first byte holds flags for what the member can do beyond the protocol of hashicorp/memberlist.
 //
-// v0.7.0 passes a tail on in gossip, and loses it in push/pulls. This library does the same with
-// a tail that it does not understand, except that its push/pulls keep the KnownFlags. A tail
-// with a wire.Credential is stored like a foreign tail; credentialOf reads it.
+// hashicorp/memberlist forwards a tail in gossip, and loses it in push/pulls. This library does the
+// same with a foreign tail (one that it does not understand), except that its push/pulls keep the
+// KnownFlags. A tail with a wire.Credential is stored like a foreign tail.
 //
-// Package wire has the flags 2 to 16, for credentials, so the byte is full. FlagChannel stays out of signedFlags and
-// defaultVersions in package wire, because older members use their own values. Further flags go into the key Flags of
-// an alive message, which older members skip and do not pass on, so a member must send its record itself, as the channel does.
-// A further layer needs no flag: see wire.LayerChannel.
+// Package wire uses the flags 2 to 16 for credentials, so the byte is full. FlagChannel must stay
+// out of signedFlags and defaultVersions in package wire, because older members use their own values
+// of these. Further flags go into the key Flags of an alive message. Older members skip that key
+// and do not forward it, so a member must send its record itself, as it does for the channel. A
+// further layer needs no flag, only a number like wire.LayerChannel.
 const (
 	VersionsLen = 6
 	MaxTail     = 256
 
-	FlagSeal2   = 1              // the member asks for encryption version 2
-	FlagWires   = 32             // the member accepts wires
-	FlagShort   = wire.FlagShort // the member reads short records, and has extra rounds of push/pull under load
-	FlagChannel = 128            // the member has opened a channel, and reads wire.TypeLayer
+	FlagSeal2 = 1  // the member asks for encryption version 2
+	FlagWires = 32 // the member accepts crash-detection connections
+	// FlagShort: the member reads short records, and runs extra push/pulls under heavy churn.
+	FlagShort   = wire.FlagShort
+	FlagChannel = 128 // the member has opened a channel, and reads wire.TypeLayer
 
 	KnownFlags = FlagSeal2 | FlagWires | FlagShort | FlagChannel
 )
 
-// tailOf returns the bytes behind the six versions.
+// tailOf returns the bytes after the six version bytes.
 func tailOf(vsn []byte) []byte { return vsn[min(len(vsn), VersionsLen):] }
 
-// FlagsOf returns the KnownFlags that the version bytes have.
+// FlagsOf returns the KnownFlags that are set in the tail of vsn.
 func FlagsOf(vsn []byte) uint8 {
 	if len(vsn) <= VersionsLen {
 		return 0
@@ -40,7 +42,8 @@ func FlagsOf(vsn []byte) uint8 {
 	return vsn[VersionsLen] & KnownFlags
 }
 
-// HasForeignTail reports whether a Record cannot hold the tail. It holds one byte with some of the KnownFlags.
+// HasForeignTail reports whether vsn has a tail that a Record cannot hold. A Record holds only a
+// tail of one byte with some of the KnownFlags.
 func HasForeignTail(vsn []byte) bool {
 	tail := tailOf(vsn)
 	if len(tail) == 0 {
@@ -58,10 +61,10 @@ func (r *Record) HasChannel() bool { return r.Flags&FlagChannel != 0 }
 // Seal2 reports whether the member has asked for encryption version 2.
 func (r *Record) Seal2() bool { return r.Flags&FlagSeal2 != 0 }
 
-// Versions is room for the version bytes of one Record.
+// Versions is a buffer for the version bytes of one Record.
 type Versions [VersionsLen + 1]byte
 
-// Versions returns the version bytes of r, which may be in room.
+// Versions returns the version bytes of r with its flags. The result may point into room.
 func (r *Record) Versions(room *Versions) []byte {
 	if r.Flags == 0 {
 		return r.Vsn()

@@ -5,10 +5,10 @@ import "time"
 // Limits of WatchParams.
 const (
 	MinWatchInterval = 10 * time.Millisecond
-	MaxPhi           = 300 // a float64 cannot hold a much smaller chance
+	MaxPhi           = 300 // a float64 cannot hold a probability much below 10^-300
 )
 
-// Watch is a watch of one member, as the shell reads it. Core.Watch begins one.
+// Watch is the shell's read-only access to the watch of one member. Core.Watch starts a watch.
 type Watch interface {
 	Node() string
 	Up() bool
@@ -27,7 +27,7 @@ const (
 	ErrTooManyWatches = watchError("memberlist: too many watches")
 )
 
-// WatchParams are the numbers of memberlist.WatchConfig. The shell has checked them.
+// WatchParams are the settings of memberlist.WatchConfig, which the shell has validated.
 type WatchParams struct {
 	Interval, Timeout, Pause time.Duration
 	Phi                      float64

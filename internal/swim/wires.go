@@ -6,35 +6,47 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// ConnEnding is how a wire has ended.
+// ConnEnding says how a crash-detection connection (Config.Wires) has ended.
 type ConnEnding uint8
 
 const (
-	ConnLapsed ConnEnding = iota // after a close notification, or by a timeout, which a host that is only cut off causes too
-	ConnReset                    // by a reset: the work of a firewall, of Windows, or of a host that has forgotten the wire
-	ConnClosed                   // closed without a close notification, as the kernel does for a process that has died
+	// ConnLapsed is a close with a close notification, or a timeout. A timeout is no sign of a
+	// crash, because the host may only be cut off.
+	ConnLapsed ConnEnding = iota
+	// ConnReset is a TCP reset, from a firewall, Windows, or a host that has forgotten the
+	// connection.
+	ConnReset
+	// ConnClosed is a close without a close notification. The kernel closes the sockets of a dead
+	// process in this way.
+	ConnClosed
 )
 
-// The end of a wire tells of a process only if the wire leads to that process. A proxy ends its streams
-// when it dies itself. So the request says what the opener sees of its end, and the acceptor compares:
+// A broken connection shows a crash only if it leads directly to the member's process. A proxy in
+// between closes its connections when the proxy dies, which would look like a crash of the member.
+// To detect proxies, the opener describes its end in the request, and the acceptor compares that
+// with what it sees:
 //
 //	opener ── "marked, port 40001" ──────────────────► acceptor sees the mark: direct
 //	opener ── "marked, port 40001" ──► proxy ────────► acceptor sees none: proxied
 //
-// The mark is a small segment size, which passes NATs and no proxy. Unless both ends run on Linux, the port decides. Then
-// a NAT that changes ports looks like a proxy, and a proxy that keeps them is not found: see refuteToNeighbours.
+// The mark is a small TCP segment size, which survives a NAT but not a proxy. Unless both ends run
+// on Linux, the source port is compared instead. Then a NAT that changes ports looks like a proxy,
+// and a proxy that keeps them is not detected. Core.refuteToNeighbours covers that case.
 //
-// The ack names the path. Neither member keeps a proxied wire, so it holds no old process of a reloaded proxy either.
+// The ack reports the path. Both members close a proxied connection, so it does not keep the old
+// process of a reloaded proxy running either.
 
-// Opener is what a member sees of the end that has opened a wire. What the transport does not know is zero.
+// Opener describes the end that has opened a crash-detection connection, as one of the two members
+// sees it. Fields that the transport does not know are zero.
 type Opener struct {
 	Host      netip.Addr
 	Port      uint16
 	Marked    bool
-	SeesMarks bool // Marked is known
+	SeesMarks bool // the transport can detect the mark, so Marked is valid
 }
 
-// Request returns Ping.Want for the request of a wire: the port, and one byte for the mark.
+// Request returns Ping.Want for the ping that opens the connection: the port, and a byte for the
+// mark.
 func (o Opener) Request() []byte {
 	want := []byte{byte(o.Port >> 8), byte(o.Port), 0}
 	if o.Marked {
@@ -43,27 +55,31 @@ func (o Opener) Request() []byte {
 	return want
 }
 
-// ConnPath is what lies between the two ends of a wire. Its value is sent in Ack.Got.
+// ConnPath says what lies between the two ends of a crash-detection connection. It is sent in
+// Ack.Got.
 type ConnPath uint8
 
 const (
-	// PathUnchecked: the acceptor has a release that compares nothing, so a proxy may stand in front of it.
+	// PathUnchecked: the acceptor runs a release that does not check, so there may be a proxy.
 	PathUnchecked ConnPath = iota
-	// PathDirect: the wire leads from process to process.
+	// PathDirect: the connection leads from process to process.
 	PathDirect
-	// PathOtherHost: the same, but the wire comes from another host than the opener announces. Anybody may have opened it.
+	// PathOtherHost: the connection is direct, but comes from another host than the opener
+	// announces. So anybody may have opened it.
 	PathOtherHost
-	// PathProxied: the wire leads through a proxy.
+	// PathProxied: the connection leads through a proxy.
 	PathProxied
 )
 
-// Answer returns Ack.Got for the ack of a wire: the path, and a byte that older releases neither send nor read.
+// Answer returns Ack.Got for the ack that accepts the connection: the path, and a byte that older
+// releases neither send nor read.
 func (p ConnPath) Answer() []byte { return []byte{byte(p), 1} }
 
-// MayHaveMissedMark reports whether an older release, which sees only smaller marks, has answered PathProxied.
+// MayHaveMissedMark reports whether got is a PathProxied from an older release. That answer may be
+// wrong, because such a release recognizes only smaller segment sizes as the mark.
 func MayHaveMissedMark(got []byte) bool { return len(got) == 1 && ConnPath(got[0]) == PathProxied }
 
-// PathOfAnswer reads what Answer has returned.
+// PathOfAnswer decodes the result of Answer.
 func PathOfAnswer(got []byte) ConnPath {
 	if len(got) == 0 || ConnPath(got[0]) > PathProxied {
 		return PathUnchecked
@@ -71,13 +87,15 @@ func PathOfAnswer(got []byte) ConnPath {
 	return ConnPath(got[0])
 }
 
-// PathOf compares a request with what the acceptor sees.
+// PathOf determines the path by comparing the opener's request with what the acceptor sees.
 func PathOf(seen Opener, req *wire.Ping) ConnPath {
 	otherHost := seen.Host.IsValid() && seen.Host != AddrPort(req.SourceAddr, 0).Addr()
 	var proxied bool
 	switch want := req.Want; {
 	case len(want) < 3:
-		proxied = otherHost // a guess, because a member of 0.1.0 says nothing, and would take the end of a proxy for a crash
+		// An opener of release 0.1.0 does not describe its end, and would mistake the exit of a
+		// proxy for a crash. So guess from the host.
+		proxied = otherHost
 	case want[2]&1 != 0 && seen.SeesMarks:
 		proxied = !seen.Marked
 	default:
@@ -93,24 +111,27 @@ func PathOf(seen Opener, req *wire.Ping) ConnPath {
 	return PathDirect
 }
 
-// Witnessing says whether neighbours would see the end of this process, and if not, why.
+// Witnessing says whether this node's neighbours (the members with a crash-detection connection to
+// it) would detect its crash at once, and if not, why.
 type Witnessing uint8
 
 const (
 	Witnessed          Witnessing = iota // enough neighbours would, or there is no other member
-	WiresOff                             // this node keeps no wires
-	WiresNotOpen                         // too few wires are open at the moment
+	WiresOff                             // this node keeps no crash-detection connections
+	WiresNotOpen                         // too few such connections are open at the moment
 	WiresProxied                         // proxies lie between this node and its neighbours
-	WiresFromElsewhere                   // the wires of this node come from another host than it announces
-	TooFewWithWires                      // too few other members keep wires
+	WiresFromElsewhere                   // the connections come from another host than is announced
+	TooFewWithWires                      // too few other members keep such connections
 )
 
 const (
-	// A call-out raises the incarnation by PreemptiveRefuteStep. So a witness can tell a call-out from a metadata change, even if
-	// the call-out brings new metadata too.
+	// A preemptive refutation is sent before any suspect message has arrived. It raises the
+	// incarnation by PreemptiveRefuteStep, so that other members can tell it from a metadata
+	// change.
 	PreemptiveRefuteStep = 16
 
-	// The first refutation of a new process raises the incarnation by SuccessorStep. That is more than all
-	// call-outs during one outage, so the members can tell a new process from the old one: see package damping.
+	// The first refutation of a restarted process raises the incarnation by SuccessorStep. That is
+	// more than all preemptive refutations during one outage, so package damping can tell a new
+	// process from the old one.
 	SuccessorStep = 16 * PreemptiveRefuteStep
 )

@@ -10,48 +10,50 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
 
-// The address of a member that has crashed may belong to a node of another cluster within
-// seconds. Until the members notice the crash, and for some time after it, they gossip to
-// that address. So a node believes updates about members that it does not know, or about new addresses,
-// only if they come from the host of a member, and with UDP from its port, because clusters can share
-// a host. Push/pulls bring the same updates with the id of the cluster.
+// This file keeps two clusters from merging by accident. The address of a crashed member may belong
+// to a node of another cluster within seconds, and the members keep gossiping to that address until
+// some time after they notice the crash. So a node accepts updates about unknown members or new
+// addresses only from the host of a member. With UDP the port must match too, because clusters can
+// share a host. Push/pulls bring the same updates, and carry the cluster id.
 //
-// Some networks translate addresses, and some transports do not know them. There a host proves
-// nothing, so the node believes all updates.
+// Some networks translate addresses, and some transports do not know them. There the sender's host
+// proves nothing, so the node accepts all updates.
 
-// hosts knows whether a message came from a member.
+// hosts holds the state for deciding whether a message came from a member.
 type hosts struct {
-	own    netip.Addr     // of this node; invalid if it is no member
-	sender netip.AddrPort // of the message that is being handled; invalid in a push/pull
+	own    netip.Addr     // this node's IP address; invalid if it is not a member
+	sender netip.AddrPort // source of the current message; invalid in a push/pull
 
-	// What the pings of members have shown, and when.
-	alias           netip.Addr // a member has sent from this host, which is not its own
+	// What the source addresses of members' pings have shown about address translation, and when.
+	alias           netip.Addr // a ping's source host that its sender does not announce
 	aliasSeen       time.Time
-	translated      time.Time // there are several such hosts
-	portsTranslated time.Time // a member has sent from another port than its own
+	translated      time.Time // when pings last came from two unannounced hosts
+	portsTranslated time.Time // when a member last sent from another port than its own
 	portsKept       bool      // a member on another host has sent from its own port
 
-	// The last result of SentByMember, because one packet often brings updates about many newcomers. Port 0
-	// means any port.
+	// The cached last result of SentByMember, because one packet often brings updates about many
+	// new members. Port 0 means any port.
 	lastSender netip.AddrPort
 	isMember   bool
 
-	read rate.Window // entries of the table that were read in this second
+	read rate.Window // entries of the member list that were read in this second
 
-	// No non-member's table is read before askAgain, which is askInterval after the last one.
+	// Fetching a non-member's member list is rate-limited. The next fetch is allowed at askAgain,
+	// askInterval after the last one.
 	askAgain    time.Time
 	askInterval time.Duration
 }
 
-// maxHostReads bounds the entries that a node reads in a second to find hosts, because
-// forged packets can come from a new host each time. It takes 2 to 13 percent of the time of a
-// processor, more in a larger table. Beyond that, updates that need a search wait for a
-// push/pull.
+// maxHostReads limits the entries of the member list that a node reads per second to look up
+// senders, because forged packets can come from a new host each time. That many reads take 2 to 13
+// percent of a CPU, more with a longer list. Beyond the limit, updates that need a lookup are
+// ignored, and arrive with a push/pull.
 const maxHostReads = 1 << 23
 
-// ObserveHost learns from the ping of the member at known whether addresses are translated. Anybody can forge
-// such a ping. So one other host is only accepted as a member's. After a second one, this node
-// accepts updates from all hosts.
+// ObserveHost detects address translation (NAT). It compares from, the source of a member's ping,
+// with known, the address that this member announces. If the hosts differ, this node also accepts
+// updates from that source host. One such ping may be forged, so it takes a second differing host
+// before updates are accepted from everywhere.
 func (g *Gate) ObserveHost(now time.Time, from *swim.Endpoint, known netip.AddrPort) {
 	h := &g.hosts
 	switch host := from.Addr.Addr(); {
@@ -68,17 +70,17 @@ func (g *Gate) ObserveHost(now time.Time, from *swim.Endpoint, known netip.AddrP
 	}
 }
 
-// pingIsRecent reports whether a ping from that time still says something about addresses. Each member
-// probes this node once in as many intervals as there are members. A ping counts for translatedFor
-// such rounds.
+// pingIsRecent reports whether a ping received at pinged is recent enough to rely on its source
+// address. It is until each member has had time to probe this node translatedFor times.
 func (g *Gate) pingIsRecent(now, pinged time.Time) bool {
 	return now.Sub(pinged) < translatedFor*time.Duration(g.table.Len())*g.p.ProbeInterval
 }
 
 const translatedFor = 3
 
-// portApplies reports whether a member on that host would send from the port that it announces. Between
-// hosts, ports may be mapped until a ping has shown that they are not.
+// portApplies reports whether a packet from host must also have a member's announced port to count
+// as that member's. For other hosts than this node's, that needs a ping which has shown that the
+// network does not change ports.
 func (g *Gate) portApplies(now time.Time, host netip.Addr) bool {
 	if !g.p.SendsFromOwnPort || g.pingIsRecent(now, g.hosts.portsTranslated) {
 		return false
@@ -86,23 +88,25 @@ func (g *Gate) portApplies(now time.Time, host netip.Addr) bool {
 	return g.hosts.portsKept || host == g.hosts.own
 }
 
-// SetOwnHost says on which host this node is.
+// SetOwnHost sets the IP address of this node.
 func (g *Gate) SetOwnHost(host netip.Addr) { g.hosts.own = host }
 
-// SetSender says where the message that is being handled came from. That is invalid in a push/pull.
+// SetSender sets the source address of the message that is being handled. It is invalid in a
+// push/pull.
 func (g *Gate) SetSender(sender netip.AddrPort) { g.hosts.sender = sender }
 
-// Sender returns what SetSender was told.
+// Sender returns the address from the last SetSender.
 func (g *Gate) Sender() netip.AddrPort { return g.hosts.sender }
 
-// AddressAdded says that a member has a new address, so a non-member may be a member now.
+// AddressAdded is called when a member has a new address. It clears SentByMember's cache if that
+// says that the last sender was not a member.
 func (g *Gate) AddressAdded() {
 	if !g.hosts.isMember {
 		g.hosts.lastSender = netip.AddrPort{}
 	}
 }
 
-// MemberRemoved says that a member has left the table.
+// MemberRemoved clears SentByMember's cache, because the last sender may no longer be a member.
 func (g *Gate) MemberRemoved() { g.hosts.lastSender = netip.AddrPort{} }
 
 // SentByMember reports whether the message that is being handled came from a member, or may have.
@@ -113,7 +117,8 @@ func (g *Gate) SentByMember(now time.Time) bool {
 	if cannotTell {
 		return true
 	}
-	if sender.Addr() == h.alias && g.pingIsRecent(now, h.aliasSeen) { // a member sends from a host that it does not announce
+	// Accept the host that a member is known to send from, although it announces another one.
+	if sender.Addr() == h.alias && g.pingIsRecent(now, h.aliasSeen) {
 		return true
 	}
 	anyPort := !g.portApplies(now, sender.Addr())
@@ -147,12 +152,12 @@ func (g *Gate) SentByMember(now time.Time) bool {
 	return h.isMember
 }
 
-// MayReadNonMember reports whether this node may read the table of a non-member now.
+// MayReadNonMember reports whether this node may fetch the member list of a non-member now.
 func (g *Gate) MayReadNonMember(now time.Time) bool {
 	return !now.Before(g.hosts.askAgain) && g.p.PushPullInterval > 0
 }
 
-// ReadsNonMember notes that it does.
+// ReadsNonMember records that this node fetches a non-member's list, and delays the next fetch.
 func (g *Gate) ReadsNonMember(now time.Time) {
 	h := &g.hosts
 	if now.Sub(h.askAgain) >= g.p.PushPullInterval {
@@ -162,7 +167,7 @@ func (g *Gate) ReadsNonMember(now time.Time) {
 	h.askAgain = now.Add(h.askInterval)
 }
 
-// firstAskInterval is the time between the first two tables of non-members that a node reads. Each further
-// pause is twice as long, up to PushPullInterval, so non-members can cause only a few. After a
-// PushPullInterval without such updates the pauses are short again.
+// firstAskInterval is the time between the first two fetches of a non-member's list. Each further
+// interval is twice as long, up to PushPullInterval, so non-members can cause only a few fetches.
+// After a PushPullInterval without any, the intervals are short again.
 const firstAskInterval = 100 * time.Millisecond

@@ -6,26 +6,28 @@ import (
 	"time"
 )
 
-// A leave message, or an accusation in a push/pull, makes this node send the member a packet at once: a
-// question. One compressed message can hold thousands of them. So this node sends MaxQuestions in
-// a second, and only the first MaxUnverifiedQuestions may go to unheard members. A member that is heard
-// is asked later in any case.
+// When a leave message or a push/pull says that a member has left or failed, this node sends that
+// member a packet at once to check: a question. One compressed message could cause thousands, so
+// the limit is MaxQuestions per second. Only the first MaxUnverifiedQuestions may go to members
+// that have never answered anybody, and so may be forged. Other members are asked later in any
+// case.
 const (
 	MaxQuestions           = 1024
 	MaxUnverifiedQuestions = 4
 )
 
-// askedHosts holds the hosts that MayAskHost has allowed in this period of NewMemberWindow.
+// askedHosts holds the hosts that MayAskHost has allowed in the current NewMemberWindow.
 type askedHosts struct {
 	since time.Time
 	hosts []netip.Addr
 }
 
-// maxAskedHosts keeps these pings to about one a second.
+// maxAskedHosts limits the pings that MayAskHost allows to about one a second.
 const maxAskedHosts = 64
 
-// MayAskHost reports whether an unheard member on that host may get a last ping, and counts it. Each host gets one in
-// NewMemberWindow, however many members it has. If the ping is not needed, the answer is no.
+// MayAskHost reports whether a possibly forged member on host may get a last ping before it is
+// removed, and counts the ping. Each host gets one ping per NewMemberWindow, however many members
+// it has. The result is false if needed is false.
 func (g *Gate) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
 	a := &g.askedHosts
 	if now.Sub(a.since) >= NewMemberWindow {
@@ -38,7 +40,8 @@ func (g *Gate) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
 	return true
 }
 
-// MayAsk reports whether a member may get a question now, and counts it.
+// MayAsk reports whether the rate limit allows one more packet that checks whether a member has
+// really left or failed. If so, it counts the packet.
 func (g *Gate) MayAsk(now time.Time, verified bool) bool {
 	q := &g.questions
 	q.Renew(now, time.Second)

@@ -7,9 +7,10 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
 
-// answered remembers which members got gossip with an answer, and when. A new entry overwrites the
-// oldest. If the oldest is still recent, the ring grows instead, up to answeredLast entries. So it is
-// short in a quiet node.
+// answered remembers which members recently got updates piggybacked on a reply, such as an ack.
+// Each update is sent only a few times, and one member that pings very often must not get all those
+// copies. It is a ring buffer that grows, up to answeredLast entries, only if its oldest entry is
+// still recent.
 type answered struct {
 	last []answer
 	next int
@@ -17,16 +18,17 @@ type answered struct {
 
 type answer struct {
 	member *table.Member
-	at     time.Duration // since the first member was inserted
-	newest uint64        // the newest update at that time
+	at     time.Duration // when the answer was sent, counted from the table's epoch
+	newest uint64        // identifies the newest queued update at that time
 }
 
-// answeredLast is above the transmit limit of any cluster with default settings. So forged pings in the names
-// of many members still spread the updates among these members.
+// answeredLast is how many replies with piggybacked updates are remembered. By default no update is
+// sent that often. So its copies go to different members, even if pings are forged in many names.
 const answeredLast = 32
 
-// MayAnswer reports whether an answer to m may carry gossip, and notes that it does. It may not if m has got
-// the newest update with an answer within pause. at is the present time, from any fixed moment on.
+// MayAnswer reports whether updates may be piggybacked on a reply to m, and if so records that
+// reply. They may not if m has already got the newest update that way within the last window of
+// time. at is the current time, counted from any fixed moment.
 func (q *Queue) MayAnswer(m *table.Member, at, window time.Duration) bool {
 	a := &q.answered
 	newest := q.queue.Newest()
@@ -41,7 +43,7 @@ func (q *Queue) MayAnswer(m *table.Member, at, window time.Duration) bool {
 			return false
 		}
 	}
-	noFreeSlot := len(a.last) == 0 || a.last[a.next].at > windowStart // the oldest answer still counts
+	noFreeSlot := len(a.last) == 0 || a.last[a.next].at > windowStart // the oldest entry is still recent
 	if noFreeSlot && len(a.last) < answeredLast {
 		a.last = slices.Insert(a.last, a.next, answer{})
 	}

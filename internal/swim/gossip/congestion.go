@@ -3,36 +3,38 @@ package gossip
 import "time"
 
 // A custom transport may open a connection for each packet. When it is slow or fails, more packets
-// make that worse. So rounds that carry only broadcasts of the Delegate get fewer and fuller packets.
-// Each broadcast is still sent as often, and a round with full packets keeps all of them.
+// make that worse. So the program's broadcasts are then gossiped in fewer, fuller packets, unless
+// updates about members travel with them. Each broadcast is still sent as often, and no full packet
+// is left out.
 
-// congestion says until when the transport counts as slow, and as failing.
+// congestion holds the times until which the transport is considered slow, and failing.
 type congestion struct {
 	slowUntil, failingUntil time.Time
 }
 
 const (
-	// Each slow write extends slowUntil by slowFactor times its duration, to at most slowMost from now.
+	// After a slow write, the transport counts as slow for another slowFactor times the write's
+	// duration, but at most until slowMost from now.
 	slowFactor = 8
 	slowMost   = time.Minute
 
-	// failingFor is how long a failed write counts.
+	// failingFor is how long the transport is considered failing after a failed write.
 	failingFor = time.Second
 )
 
-// WriteFailed says that the transport has failed to write gossip.
+// WriteFailed records that the transport has failed to write gossip.
 func (p *Pacer) WriteFailed(now time.Time) { p.congestion.failingUntil = now.Add(failingFor) }
 
-// WriteWasSlow says that the transport has taken SlowWrite or longer to write gossip.
+// WriteWasSlow records that the transport has taken SlowWrite or longer to write gossip.
 func (p *Pacer) WriteWasSlow(now time.Time, took time.Duration) {
 	g := &p.congestion
 	g.slowUntil = now.Add(min(max(0, g.slowUntil.Sub(now))+slowFactor*took, slowMost))
 }
 
-// Slow reports whether the transport counts as slow.
+// Slow reports whether recent writes to the transport were slow.
 func (p *Pacer) Slow(now time.Time) bool { return now.Before(p.congestion.slowUntil) }
 
-// Congested reports whether the transport counts as slow or as failing.
+// Congested reports whether recent writes to the transport were slow or have failed.
 func (p *Pacer) Congested(now time.Time) bool {
 	return p.Slow(now) || now.Before(p.congestion.failingUntil)
 }

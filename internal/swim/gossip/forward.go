@@ -11,59 +11,74 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// forwardQueue carries a flood of broadcasts, which rounds have no room for, to one member. Each node has transmit.Lanes
-// of them, to the members at fixed distances behind it in the order of ranks. So each member gets each broadcast from
-// that many others. The distances never change, because a broadcast that is under way would miss members then.
+// forwardQueue is the flow control for forwarding broadcasts to one member, when there are too many
+// for normal gossip. Each node has transmit.ForwardQueues such queues. Their targets are at fixed
+// distances after it, with the members ordered by name hash. So each member gets each broadcast
+// from that many others. The distances never change, because a broadcast that is under way would
+// then miss members.
 //
-// A lane sends one window of packets in each GossipInterval, and as many beyond the last ping that has its ack. Some
-// packets begin with such a ping. Its ack widens the window. If that ack is lost, or half of ProbeTimeout later than the
-// quickest, a link or the member may be full, and the window shrinks, down to 0. So a lane gives way before probes fail.
+// As in TCP, a window limits the unacknowledged packets. It also limits the packets per
+// GossipInterval. Some packets begin with a ping, whose ack acknowledges the earlier packets and
+// widens the window. A lost or late ack suggests an overload, and shrinks the window, down to 0.
+// Late means half of ProbeTimeout slower than the quickest ack. So forwarding slows down before
+// probes fail.
 type forwardQueue struct {
 	to       *table.Member
 	window   int
 	limiter  rate.Limiter
-	sent     int // packets so far
-	acked    int // of these
-	pinged   int // sent, at the last ping
+	sent     int // packets sent so far
+	acked    int // how many of them are acknowledged
+	pinged   int // the value of sent at the last ping
 	pings    []forwardPing
 	lastSent time.Time
-	quickest time.Duration // round trip; half of ProbeTimeout at most
+	quickest time.Duration // the shortest round trip; half of ProbeTimeout at most
 	timely   time.Time     // when an ack last came in time
 }
 
-// forgetPathAfter is how long acks must be late before a lane measures its round trip anew. Its window has shrunk by
-// then, so the lane is not the cause: the path has become longer.
+// If acks have been late for forgetPathAfter, the shortest round-trip time is measured again.
+// Forwarding has slowed down by then, so it cannot be the cause: the network path has become
+// longer.
 const forgetPathAfter = time.Minute
 
 type forwardPing struct {
 	seq  uint32
-	sent int // lane.sent, with the packet of this ping
+	sent int // forwardQueue.sent, including the packet of this ping
 	at   time.Time
 }
 
 const (
-	// ForwardTicks is how often in each GossipInterval the lanes send.
+	// ForwardTicks is how many times per GossipInterval this node may forward waiting broadcasts.
 	ForwardTicks = 8
 
-	// The largest window makes 120 packets a second by default. So a member gets up to 840 from its seven lanes.
+	// The initial and the highest limit on the packets forwarded to one member per GossipInterval.
+	// By default the highest is 120 packets a second. Seven nodes forward to each member, so it
+	// gets up to 840.
 	firstWindow, largestWindow = 6, 24
 
-	// pingsInWindow is how many pings or acks in a row must be lost to stop a lane.
+	// To learn whether forwarded packets arrive, some carry a ping: pingsInWindow among as many
+	// packets as may be unacknowledged at a time. If none of these pings is acked, forwarding to
+	// that member stops.
 	pingsInWindow = 4
 
-	// A lane that has sent nothing for silentTimeouts ProbeTimeouts begins anew.
+	// After silentTimeouts times ProbeTimeout without a packet to a member, forwarding to it
+	// restarts at a low rate.
 	silentTimeouts = 4
 )
 
-// ForwardDistance returns the distance of lane i among that number of members. The first one is transmit.Ring. The
-// others are spread, so that they differ in a small cluster, and lead to each of 100 members in 4 hops, and of 1,000 in 8.
+// ForwardDistance selects the member to which queue i forwards broadcasts. It returns how many
+// positions that member is after this node, with the members ordered by name hash. Queue 0,
+// transmit.Ring, leads to the next member. The other distances are chosen to differ even in a small
+// cluster. They reach 100 members in 4 hops, and 1,000 in 8.
 func ForwardDistance(i, members int) int {
 	return 1 + (members-1)*[transmit.ForwardQueues]int{0, 223, 392, 516, 670, 853, 988}[i]/1000
 }
 
-// ForwardPacket counts a packet of lane i, which leads to m, if one may be sent now. seq is the number of the ping with which it
-// must begin, or 0. A packet that is not full waits half an interval for more broadcasts. A lane that has stopped tries
-// one packet after silentTimeouts.
+// ForwardPacket reports whether flow control lets queue i forward a packet of broadcasts to target
+// now, and counts that packet. If seq is not 0, the packet must begin with a ping of that sequence
+// number.
+//
+// A packet that is not full waits half a GossipInterval for more broadcasts. If missing acks have
+// blocked the queue, it tries one packet after silentTimeouts times ProbeTimeout.
 func (p *Pacer) ForwardPacket(now time.Time, i int, target *table.Member, rng *rand.Rand) (seq uint32, ok bool) {
 	if p.forwardQueues == nil {
 		p.forwardQueues = new([transmit.ForwardQueues]forwardQueue)
@@ -100,13 +115,15 @@ func (p *Pacer) ForwardPacket(now time.Time, i int, target *table.Member, rng *r
 	return seq, true
 }
 
-// TakeForwardAcks returns the numbers that ForwardAck has got since the last call, as many as the lanes can wait for.
+// TakeForwardAcks returns the sequence numbers that ForwardAck has received since the last call.
+// Only as many are kept as the queues can have pings in flight.
 func (p *Pacer) TakeForwardAcks() (seqs []uint32) {
 	seqs, p.forwardAcks = p.forwardAcks, nil
 	return seqs
 }
 
-// ForwardAck handles an ack that may be for the ping of a lane.
+// ForwardAck handles an ack that may answer a ping sent with forwarded broadcasts. A timely ack
+// raises the rate of forwarding to that member; a late or skipped one lowers it.
 func (p *Pacer) ForwardAck(received time.Time, seq uint32) {
 	p.forwardAcks = append(slices.Delete(p.forwardAcks, 0, max(0, len(p.forwardAcks)+1-transmit.ForwardQueues*largestWindow)), seq)
 	for i := 0; p.forwardQueues != nil && i < len(p.forwardQueues); i++ {
@@ -127,9 +144,13 @@ func (p *Pacer) ForwardAck(received time.Time, seq uint32) {
 		switch {
 		case isLate:
 			l.window /= 2
-		case l.pings[0].at.Before(ping.at): // a ping of the same tick may just have been overtaken
+		// An earlier ping has no ack, so slow down. Pings sent at the same instant as this one do
+		// not count, because they may only be reordered.
+		case l.pings[0].at.Before(ping.at):
 			l.window = max(0, l.window-max(1, l.window*lost/(3+lost)))
-		case l.window >= firstWindow || ping.sent%max(1, l.window) == 0: // a narrow window grows by one in an interval
+		// Allow one more packet in flight with each ack. Below firstWindow, do so only once per
+		// interval.
+		case l.window >= firstWindow || ping.sent%max(1, l.window) == 0:
 			l.window = min(l.window+1, largestWindow)
 		}
 		l.acked = ping.sent

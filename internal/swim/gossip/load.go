@@ -6,65 +6,72 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// The pacer counts rounds, and each update takes two. That suits a quiet cluster, but a few changes a
-// second would use up the budget with packets that are nearly empty. So a node is under load while members
-// keep changing, and its rounds with updates about members follow other rules:
+// Normally gossip is rate-limited by rounds (one packet to each of GossipNodes members), and each
+// update takes two. A few changes a second would exhaust that limit with packets that are nearly
+// empty. So during such churn a node is "under load", and gossips updates by other rules:
 //
-//   - Each class of updates has a queue of its own: see Queue.Divide.
-//   - Joins and metadata changes are sent less often, and as short records, to members that have announced FlagShort.
-//     Large ones are only offered: see offer.go.
-//   - A round costs only the bytes that it sends, and a pause between rounds bounds the number
-//     of packets. The budget is still GossipNodes full packets per GossipInterval.
+//   - Each class of updates has its own queue.
+//   - Joins and metadata changes are sent less often, and in a short encoding to members that have
+//     announced FlagShort. Large ones are sent only on request (offer.go).
+//   - The rate limit counts bytes: GossipNodes full packets per GossipInterval. A minimum gap
+//     between rounds limits the number of packets.
 //
-// The broadcasts of the Delegate keep their own rounds and their own pace.
+// The broadcasts of the Delegate keep their own rounds and their own rate limit.
 
-// load is the state of gossip under load.
+// load is the state of gossip during heavy churn.
 type load struct {
 	last             time.Time // when the last round was sent
-	packetsBusyUntil time.Time // moves on by GossipInterval/loadRounds with each round
-	step             int       // see LoadStep
+	packetsBusyUntil time.Time // limits packets: each round adds GossipInterval/loadRounds
+	step             int       // counter with which LoadStep varies the targets
 	fresh            bool      // an update was queued after the last packet
 	full             bool      // the last packet had no room for all updates
 
-	counted  time.Time // when repaired was set
-	repaired bool      // nearly all members have announced FlagShort
+	counted  time.Time // when the members with FlagShort were last counted
+	repaired bool      // 99 % of the members have announced FlagShort
 }
 
 const (
-	// Load begins when loadBegins intervals of the budget are used up, and Pacer.changes is as far ahead of the
-	// time. Fresh updates wait an eighth of an interval by then: see freshGap.
+	// loadBegins is the threshold for heavy churn, in GossipIntervals. Both the gossip rate limiter
+	// and Pacer.changes must be that far ahead of the clock. The normal rules then already delay
+	// new updates by an eighth of an interval.
 	loadBegins = freshBurst / 2
 
-	// Each change of a member adds changeWeight intervals to Pacer.changes, up to twice loadBegins. So load
-	// takes more than 2.5 changes a second by default, and lasts 6.4 s beyond the last one.
+	// changeWeight is how many GossipIntervals each change of a member adds to the churn measure
+	// Pacer.changes, which is capped at twice loadBegins. By default, heavy churn thus needs over
+	// 2.5 changes a second, and ends up to 6.4 s after the last.
 	changeWeight = 2
 
-	// loadBurst takes the place of Burst. It is larger, so that a load which begins with the budget used up
-	// can send what waits: 16 rounds hold six short records each of some 300 members.
+	// loadBurst is how many rounds of full packets may be sent in a burst during heavy churn. It
+	// exceeds Burst, because that may be used up when the churn is detected. The 16 extra rounds
+	// can send a short update about each of some 300 members six times.
 	loadBurst = Burst + 16
 
-	// Rounds follow one another after loadGapPercent percent of GossipInterval or more: 100 packets a second
-	// by default. See loadGap. Accusations and full packets do not wait for that. With them there are loadRounds per
-	// interval at most, after a burst of Burst.
+	// During heavy churn, gossip rounds are at least loadGapPercent percent of GossipInterval
+	// apart: 100 packets a second by default. Suspect messages and full packets do not wait that
+	// long. They are limited to loadRounds rounds per interval, after the first Burst rounds.
 	loadGapPercent = 15
-	gapMembers     = 200 // among n members the pause is gapMembers/n - 0.05 intervals
+	gapMembers     = 200 // with n members, rounds are gapMembers/n - 0.05 intervals apart
 	loadRounds     = 8
 
-	// CutTransmits is how often a join or a metadata change is sent, if Repaired: see CutLimit.
-	// With six transmissions and 5 % of the packets lost, none of 2,000 updates missed one of 1,000 members.
+	// CutTransmits is how often a join or a metadata change is sent during heavy churn, if members
+	// that miss it will get it by push/pull. In a test with 1,000 members and 5 % packet loss, six
+	// times sufficed for all of 2,000 updates.
 	CutTransmits = 6
 
-	// When more than ShedAbove updates wait, joins and metadata changes are dropped after half of their transmissions.
+	// When more than ShedAbove updates wait, joins and metadata changes are dropped after half of
+	// their transmissions.
 	ShedAbove = 1000
 
-	// recountInterval is the time between two counts of the members with FlagShort, which read the whole table.
+	// recountInterval is the time between two counts of the members with FlagShort. Each count
+	// reads the whole member list.
 	recountInterval = 10 * time.Second
 )
 
-// Loaded reports whether this node is under load.
+// Loaded reports whether this node gossips by the rules for heavy churn.
 func (p *Pacer) Loaded() bool { return p.load != nil }
 
-// Changed counts a change of a member, and reports whether a load begins with it.
+// Changed counts a change of a member. It reports whether changes have just become so frequent that
+// the rules for heavy churn begin to apply.
 func (p *Pacer) Changed(now time.Time) (begins bool) {
 	interval := p.params.GossipInterval
 	at := now.Sub(p.table.Epoch())
@@ -82,8 +89,9 @@ func (p *Pacer) Changed(now time.Time) (begins bool) {
 	return true
 }
 
-// LoadEnds ends the load if the changes have stopped and the budget has recovered, or if mayBeLoaded forbids it.
-// It reports whether it has.
+// LoadEnds leaves the rules for heavy churn if they no longer apply, and reports whether it has.
+// That happens when the changes have stopped and the gossip rate limiter has recovered, or when
+// mayBeLoaded is false.
 func (p *Pacer) LoadEnds(now time.Time) bool {
 	if p.load == nil {
 		return false
@@ -98,44 +106,52 @@ func (p *Pacer) LoadEnds(now time.Time) bool {
 	return true
 }
 
-// mayBeLoaded reports whether the settings and the size of the cluster allow the rules for load.
+// mayBeLoaded reports whether the settings and the cluster size allow the rules for heavy churn.
 func (p *Pacer) mayBeLoaded() bool {
 	gossips := p.params.GossipInterval > 0 && p.params.GossipNodes > 0
 	return gossips && p.params.Has(swim.MechEagerGossip) && p.table.Len() > swim.FewMembers
 }
 
-// loadGap returns the time between two rounds of fresh joins and metadata changes. The more members there are, the more
-// rounds an update takes to reach them all. So the pause is a whole interval up to 190 members, and shortest from 1,000 on.
+// loadGap returns the time between two gossip rounds with new joins or metadata changes, during
+// heavy churn. In a larger cluster an update needs more rounds, so the time is shorter. It is a
+// whole GossipInterval up to 190 members, and shortest from 1,000 on.
 func (p *Pacer) loadGap() time.Duration {
 	percent := min(100, max(loadGapPercent, 100*gapMembers/float64(max(1, p.table.Live()))-5))
 	return time.Duration(float64(p.params.GossipInterval) * percent / 100)
 }
 
-// CutLimit returns CutTransmits, or more if RetransmitMult is above its default of 4.
+// CutLimit returns how often a join or a metadata change is sent during heavy churn: CutTransmits,
+// or more if RetransmitMult is above its default of 4.
 func (p *Pacer) CutLimit() int {
 	return max(CutTransmits, p.params.RetransmitMult+p.params.RetransmitMult/2)
 }
 
-// RecountIsDue reports whether Repaired needs a call of Recounted first.
+// RecountIsDue reports whether the result of Repaired is outdated, so that the caller must count
+// the members and call Recounted first.
 func (p *Pacer) RecountIsDue(now time.Time) bool { return now.Sub(p.load.counted) >= recountInterval }
 
-// Recounted says how many members are present and have not announced FlagShort.
+// Recounted records others, the number of alive or suspect members that run no extra push/pulls
+// during heavy churn (they lack FlagShort).
 func (p *Pacer) Recounted(now time.Time, others int) {
 	p.load.counted = now
 	p.load.repaired = 100*others <= p.table.Live()
 }
 
-// Repaired reports whether extra push/pulls bring the members the updates that they miss under load.
+// Repaired reports whether nearly all members run extra push/pulls during heavy churn, and so get
+// the updates that gossip fails to bring them.
 func (p *Pacer) Repaired() bool { return p.load.repaired && p.params.PushPullInterval > 0 }
 
-// LoadFull reports whether the last packet under load had no room for all updates.
+// LoadFull reports whether the last packet during heavy churn had no room for all updates.
 func (p *Pacer) LoadFull() bool { return p.load.full }
 
-// LoadStep says which transmission the next packet under load counts as, for the choice of its target:
+// LoadStep helps to choose the target of the next packet during heavy churn. The target depends on
+// how often the packet's updates have been sent (pattern.go). LoadStep returns the count to assume:
 //
-//   - A fresh update goes to the pattern's first step. So a member misses it only if the member before it does.
-//   - If the last packet was full, ok is false: it depends on how often the leading update has been sent.
-//   - Otherwise each packet has all the updates, and the next two steps take turns with random members.
+//   - For a new update it is 0, which selects the first fixed target. So a member misses the update
+//     only if its fixed sender does.
+//   - If the last packet was full, ok is false. The caller uses the real count of the first update.
+//   - Otherwise each packet holds all updates, and the count rotates through the next two fixed
+//     targets and random ones.
 func (p *Pacer) LoadStep() (sent int, ok bool) {
 	l := p.load
 	if l.fresh || l.full {
@@ -145,7 +161,7 @@ func (p *Pacer) LoadStep() (sent int, ok bool) {
 	return 1 + l.step, true
 }
 
-// SentUnderLoad takes a round with that many bytes from the budget.
+// SentUnderLoad counts a gossip round of that many bytes against the rate limits for heavy churn.
 func (p *Pacer) SentUnderLoad(now time.Time, bytes int) {
 	l, interval := p.load, p.params.GossipInterval
 	l.last = now
@@ -154,7 +170,8 @@ func (p *Pacer) SentUnderLoad(now time.Time, bytes int) {
 	p.updates.countRound(p.TransmitLimit() / p.params.GossipNodes)
 }
 
-// CostOf returns what some bytes take from the budget, in which GossipNodes full packets cost one GossipInterval.
+// CostOf returns how long the gossip rate limit takes to allow that many bytes. It allows
+// GossipNodes full packets per GossipInterval.
 func (p *Pacer) CostOf(bytes int) time.Duration {
 	return time.Duration(float64(p.params.GossipInterval) * float64(bytes) / float64(max(1, p.params.GossipNodes*p.params.PacketRoom)))
 }

@@ -1,15 +1,18 @@
-// Package gossip decides which updates wait to be gossiped, and when the next round of gossip is due.
+// Package gossip holds the updates that wait to be gossiped, and decides when the next round of
+// gossip is due. Gossip at fixed ticks would delay each hop by up to a GossipInterval. So new
+// updates are sent at once, and a budget keeps the average traffic at that of fixed ticks.
 //
-// An update is one statement about a member. A round is one packet to each of GossipNodes members. The budget is one
-// round in each GossipInterval, and a quiet node saves it up for a burst. A node is under load while members keep
-// changing, and other rules apply then. Broadcasts are the messages of the Delegate, which have a budget of their own.
+// An update is an alive, suspect or dead message about one member. A round is one packet to each of
+// GossipNodes members. The budget is one round per GossipInterval, and a quiet node saves it up for
+// a burst. A node is under load during heavy churn, and other rules apply then. Broadcasts are the
+// messages of the Delegate, which have a separate budget.
 //
 //	next_round, pacer_*      when the next round is due
-//	round                    what it may carry
-//	queue, answered          the updates that wait; which answers may carry them
+//	round                    what a round may carry
+//	queue, answered          the updates that wait; which acks may carry them
 //	load, offer              the rules under load
-//	lane                     a flood of broadcasts
-//	congestion, pattern      a slow transport; the distances of targets
+//	forward                  forwarding a flood of broadcasts
+//	congestion, pattern      a slow transport; the fixed pattern of targets
 //
 // The core chooses the targets and encodes the packets.
 package gossip
@@ -30,18 +33,20 @@ type Pacer struct {
 	updates       updatePacer
 	user          userPacer
 	backlog       transmit.Backlog
-	forwardQueues *[transmit.ForwardQueues]forwardQueue // nil before the first flood
+	forwardQueues *[transmit.ForwardQueues]forwardQueue // nil until broadcasts are first forwarded
 	forwardAcks   []uint32
 	congestion    congestion
-	load          *load         // nil without load
-	changes       time.Duration // since the epoch of the table; runs ahead of the time while members change: see Changed
+	load          *load // nil except during heavy churn
+	// changes measures churn, like a leaky bucket: each change of a member moves this time further
+	// ahead of the clock. It is counted from the table's epoch.
+	changes time.Duration
 }
 
-// NewPacer returns a Pacer with its whole budget.
+// NewPacer returns a Pacer that has sent nothing yet.
 func NewPacer(p *swim.Params, members *table.Summary) Pacer { return Pacer{params: p, table: members} }
 
-// Next returns when the next round with updates about members is due without load. own says that one of the updates is
-// about this node.
+// Next returns when to gossip the waiting updates. own means that one of them is about this node.
+// During heavy churn, use NextUnderLoad.
 func (p *Pacer) Next(now time.Time, own bool) time.Time {
 	due := p.updates.nextTick(now, p.params.GossipInterval)
 	if p.params.Has(swim.MechEagerGossip) {
@@ -53,16 +58,19 @@ func (p *Pacer) Next(now time.Time, own bool) time.Time {
 	return p.updates.due
 }
 
-// afterLast returns when the budget allows the next round.
+// afterLast returns when the next gossip round is due, given the last round and the rate limit.
 func (p *Pacer) afterLast(now time.Time, own bool) time.Time {
-	if p.updates.full || p.updates.crashRounds > 0 || own { // UpdateNode and Leave wait for this node's update
+	// Do not delay an update about this node for batching, because UpdateNode and Leave block until
+	// it is sent.
+	if p.updates.full || p.updates.crashRounds > 0 || own {
 		return p.updates.nextFull(now, p.params.GossipInterval)
 	}
 	return p.updates.next(now, p.updates.last, p.params.GossipInterval)
 }
 
-// Gather keeps the updates about members out of the rounds for that long, and returns the end of the wait. Only a round
-// with new broadcasts takes the updates along. The wait does not grow before a round has had updates, and 0 ends it.
+// Gather delays the gossip of updates by wait, so that they can be batched, and returns the end of
+// the delay. They leave earlier only along with new broadcasts of the program. Until they have been
+// sent, further calls do not extend the delay. A wait of 0 cancels it.
 func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 	if wait == 0 {
 		p.updates.gatherUntil = time.Time{}
@@ -72,19 +80,20 @@ func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 	return p.updates.gatherUntil
 }
 
-// NextUnderLoad is Next under load. accusation is true while an update of class Accusation has never been sent.
-// That class has suspect messages, refutations and the updates about this node, but no dead messages about others.
+// NextUnderLoad returns when to gossip the waiting updates during heavy churn. unsentSuspicion
+// means that a suspect message, a refutation or an update about this node has not been sent even
+// once.
 func (p *Pacer) NextUnderLoad(now time.Time, own, unsentSuspicion bool) time.Time {
 	l, interval := p.load, p.params.GossipInterval
-	gap := interval // for repeats, which later updates are likely to take along
+	gap := interval // the default is for repeats, which can share a packet with later updates
 	switch {
 	case p.updates.crashRounds > 0, unsentSuspicion:
 		gap = 0
 	case p.Congested(now):
-		// More packets would make the transport worse.
+		// Keep the whole interval, because more packets would make the congestion worse.
 	case l.full:
 		gap = 0
-	case p.updates.fresh > 0, own: // UpdateNode and Leave wait for this node's update
+	case p.updates.fresh > 0, own: // UpdateNode and Leave block until their update is sent
 		gap = p.loadGap()
 	}
 	due := swim.MaxTime(l.last.Add(gap), now.Add(interval/batchShare))
@@ -92,7 +101,7 @@ func (p *Pacer) NextUnderLoad(now time.Time, own, unsentSuspicion bool) time.Tim
 	return swim.MaxTime(due, l.packetsBusyUntil.Add(-Burst*interval/loadRounds))
 }
 
-// NextForUser returns when the Delegate is asked for broadcasts next, if it may have any.
+// NextForUser returns when to ask the Delegate for broadcasts next. ok is false if it has none.
 func (p *Pacer) NextForUser(now time.Time) (due time.Time, ok bool) {
 	return p.user.next(now, p.updates.last, p.params.GossipInterval), p.params.UserGossip && !p.user.empty
 }
@@ -100,13 +109,15 @@ func (p *Pacer) NextForUser(now time.Time) (due time.Time, ok bool) {
 // UserIsEmpty reports whether the Delegate is known to have no broadcasts.
 func (p *Pacer) UserIsEmpty() bool { return p.user.empty }
 
-// SetLast counts a round without packets at that time.
+// SetLast sets the time of the last gossip round, without counting it against the rate limit.
 func (p *Pacer) SetLast(last time.Time) { p.updates.last = last }
 
-// MarkUrgent says that there are updates which are not about newcomers. They have a burst of rounds of their own.
+// MarkUrgent records that updates other than joins are waiting. They have a separate rate limit, so
+// that a mass join does not delay them.
 func (p *Pacer) MarkUrgent() { p.updates.markUrgent() }
 
-// Queued says that an update was queued. crash says that witnesses have seen its member crash.
+// Queued records that an update was queued, and plans to gossip it soon. crash means that the
+// update reports a crash that fast crash detection has found.
 func (p *Pacer) Queued(recentRefutation, crash bool) {
 	if p.load != nil {
 		p.load.fresh = true
@@ -114,27 +125,28 @@ func (p *Pacer) Queued(recentRefutation, crash bool) {
 	p.updates.fresh = p.freshRounds(recentRefutation)
 	switch {
 	case !crash:
-	case p.suspectOrDead() >= ManySuspects: // much of the gossip goes to members that have crashed, so the repeats cannot wait
+	case p.suspectOrDead() >= ManySuspects: // many packets go to crashed members, so repeat at once
 		p.ExpediteRepeats()
-	case recentRefutation: // packets are being lost
+	case recentRefutation: // packets are being lost, so add a round
 		p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(false)+1)
 	default:
 		p.Expedite(false)
 	}
 }
 
-// ExpediteRepeats lets all transmissions of the update about a crash follow quickly, and not only the first ones.
+// ExpediteRepeats sends all transmissions of an update about a crash without delay, and not only
+// the first ones.
 func (p *Pacer) ExpediteRepeats() {
 	p.updates.crashRounds = p.TransmitLimit()/max(1, p.params.GossipNodes) + 1
 }
 
-// Expedite lets the next rounds follow as quickly as those with the update about a crash.
+// Expedite sends the next few rounds of gossip without delay, as for an update about a crash.
 func (p *Pacer) Expedite(recentRefutation bool) {
 	p.updates.crashRounds = max(p.updates.crashRounds, p.freshRounds(recentRefutation))
 }
 
-// freshRounds returns how many rounds follow quickly on fresh updates. While updates keep coming
-// there are half as many, because the rounds for the next update will carry this update too.
+// freshRounds returns how many gossip rounds are sent in quick succession for a new update. If more
+// updates are expected, it is half as many, because their packets will carry this update too.
 func (p *Pacer) freshRounds(recentRefutation bool) int {
 	packets := FreshPackets
 	if p.expectsUpdates(recentRefutation) {
@@ -143,8 +155,8 @@ func (p *Pacer) freshRounds(recentRefutation bool) int {
 	return 1 + (packets-1)/max(1, p.params.GossipNodes)
 }
 
-// expectsUpdates reports whether more accusations, refutations or verdicts are likely to follow soon.
-// unsettled says that a suspect has refuted lately.
+// expectsUpdates reports whether more suspect messages, refutations or dead messages are likely to
+// follow soon. recentRefutation means that some suspect has just refuted.
 func (p *Pacer) expectsUpdates(recentRefutation bool) bool {
 	if recentRefutation {
 		return true
@@ -152,6 +164,6 @@ func (p *Pacer) expectsUpdates(recentRefutation bool) bool {
 	return p.table.Count(swim.Suspect) >= ManySuspects && p.updates.crashRounds == 0
 }
 
-// ManySuspects is the number of suspects from which on confirmations and verdicts come so often that
-// their packets can carry the repeats of older updates.
+// ManySuspects is the number of suspects from which this node expects a steady flow of suspect and
+// dead messages. Older updates can then be repeated in the same packets.
 const ManySuspects = 4

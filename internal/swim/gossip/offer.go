@@ -9,31 +9,36 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Gossip brings each member each update several times. Under load that is too expensive for large
-// metadata. So a packet only offers such a record, and a member that lacks it sends a request:
+// Gossip delivers each update to each member several times. During heavy churn that is too
+// expensive for large metadata. So gossip then carries only an offer: a member's name and
+// incarnation. A receiver that lacks this member's record requests it:
 //
 //	── offer: names and incarnations ──►
 //	◄───────────── request ─────────────
 //	────────────── records ────────────►
 //
-// An offer counts as a transmission. The receiver remembers nothing: if its request or the answer is lost, it asks
-// again when the next offer comes. A request has to repeat the random number of an offer. The answer goes to the address
-// that got the offer, and only once. So a non-member cannot make a node send a record.
+// An offer counts as sending the update once. The receiver keeps no state: if its request or the
+// answer is lost, it asks again after the next offer. A request has to repeat the random number of
+// an offer. The answer goes to the address that got the offer, and only once. So a non-member
+// cannot make a node send a record.
 
 const (
-	// Metadata of up to OfferAbove bytes is never offered, because a request and its answer cost about as much in headers.
+	// Metadata of up to OfferAbove bytes is always gossiped in full. Letting receivers request it
+	// would cost about as much in headers.
 	OfferAbove = 100
 
-	// maxOffers is how many offers a node remembers: those of two seconds or more, with default settings.
+	// maxOffers is how many sent offers of records a node remembers, so that it can answer requests
+	// for them. By default that covers at least two seconds.
 	maxOffers = 256
 
-	// No request is answered while requestBurst intervals of the budget are used up. Otherwise members that collect offers,
-	// and then ask for everything, would stop all updates for minutes. The answers to one round cost up to 24 intervals by default.
-	// With default settings, such requests delay the next update of this node by 10 s at most.
+	// requestBurst keeps requests for members' metadata from blocking gossip for minutes. The
+	// answers count against the gossip rate limit, and requests are ignored once that is overdrawn
+	// by requestBurst GossipIntervals. So by default they delay the next update by 10 s at most.
+	// The 24 leaves room for the answers to one gossip round, which cost at most 24 intervals.
 	requestBurst = loadBurst + 24
 )
 
-// offer is an offer that this node has sent.
+// offer is a sent list of members whose full records the receiver may request.
 type offer struct {
 	number uint32
 	to     *table.Member  // nil after the answer
@@ -41,20 +46,23 @@ type offer struct {
 	about  []*table.Member
 }
 
-// Offers holds the last maxOffers offers.
+// Offers remembers which records this node has recently offered to send, and to whom.
 type Offers struct {
 	sent []offer
-	next int // the oldest, when sent is full
+	// next is where in sent the next entry is stored. Once sent is full, it overwrites the oldest.
+	next int
 
-	// The offer of the packet that is being filled.
+	// The members whose records the packet being built offers to send, and their encoded names and
+	// incarnations.
 	about   []*table.Member
 	records []byte
 }
 
-// Len returns how many records the offer of the present packet names.
+// Len returns how many members' records the packet being built offers to send on request.
 func (o *Offers) Len() int { return len(o.about) }
 
-// Add adds a record to that offer, and returns how many bytes that takes. from is the name of this node.
+// Add puts a member's name and incarnation into the packet being built, so that the receiver can
+// request its record. It returns the bytes needed. from is this node's name.
 func (o *Offers) Add(n *table.Update, name, from string) (size int) {
 	if len(o.about) == 0 {
 		size = wire.CompoundPartLen + wire.OfferHeaderLen + len(from)
@@ -65,7 +73,8 @@ func (o *Offers) Add(n *table.Update, name, from string) (size int) {
 	return size + len(o.records) - before
 }
 
-// Append appends the message of that offer, and remembers that it goes to a member at an address. number must be random.
+// Append encodes the names collected by Add, and appends them to dst. It remembers the receiver,
+// to, and its address, at, for a later request. number must be random.
 func (o *Offers) Append(dst []byte, number uint32, from string, to *table.Member, at netip.AddrPort) []byte {
 	if o.next == len(o.sent) {
 		o.sent = append(o.sent, offer{})
@@ -78,7 +87,9 @@ func (o *Offers) Append(dst []byte, number uint32, from string, to *table.Member
 	return dst
 }
 
-// Take returns the offer with that number, but only once. to is nil if there is none.
+// Take looks up the sent offer that a request refers to by number. It returns the receiver, its
+// address, and the members whose records it may request. Each offer is returned only once; to is
+// nil if there is none.
 func (o *Offers) Take(number uint32) (to *table.Member, at netip.AddrPort, about []*table.Member) {
 	for i := range o.sent {
 		if sent := &o.sent[i]; sent.number == number && sent.to != nil {
@@ -89,16 +100,17 @@ func (o *Offers) Take(number uint32) (to *table.Member, at netip.AddrPort, about
 	return nil, at, nil
 }
 
-// MayOffer reports whether a record with that much metadata may be offered in place of being sent.
-// Urgent rounds offer nothing, because they do not wait for the budget that pays for answers.
+// MayOffer reports whether gossip may leave out a record with meta bytes of metadata, and let
+// receivers request it. It may not while urgent updates wait, because those ignore the rate limit
+// that the answers count against.
 func (p *Pacer) MayOffer(meta int) bool { return meta > OfferAbove && p.updates.urgentRounds == 0 }
 
-// MayAnswerRequest reports whether the budget allows the answer to a request.
+// MayAnswerRequest reports whether the gossip rate limit allows sending requested records now.
 func (p *Pacer) MayAnswerRequest(now time.Time) bool {
 	return p.Debt(now) < requestBurst*p.params.GossipInterval
 }
 
-// AnsweredRequest takes the bytes of an answer from the budget.
+// AnsweredRequest counts the bytes of requested records against the gossip rate limit.
 func (p *Pacer) AnsweredRequest(now time.Time, bytes int) {
 	p.updates.busyUntil = swim.MaxTime(p.updates.busyUntil, now).Add(p.CostOf(bytes))
 }

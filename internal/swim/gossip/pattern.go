@@ -7,10 +7,13 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// Random targets would miss a member now and then. So some packets follow a pattern: they go to the member at a
-// fixed distance behind this node in the order of ranks. All nodes use the same distances at the same time.
+// Gossip to random targets misses a member now and then. So some packets follow a pattern: they go
+// to the member at a fixed distance after this node in the order of ranks (hashes of the names).
+// All nodes use the same distances at the same time, so every member is some node's target.
 
-// PatternDistance returns the distance that all nodes use now for one of the steps, if the pattern runs through that number of members.
+// PatternDistance selects a fixed gossip target: it returns how many positions after this node the
+// target is, with the members ordered by name hash. All nodes get the same result at the same time.
+// step, out of steps, says which of the fixed targets is wanted.
 func PatternDistance(now time.Time, step, steps, members int) int {
 	pattern := uint64(now.UnixNano() / int64(PatternLasts))
 	// Knuth's multiplicative hash.
@@ -18,27 +21,30 @@ func PatternDistance(now time.Time, step, steps, members int) int {
 	return 1 + int(h>>32%uint64(members-1))
 }
 
-// PatternStep is how many transmissions there are for each one that follows the pattern.
-// Random ones are faster, because fewer of them reach members that know the update.
+// One in PatternStep copies of an update goes to a fixed target, so that no member is missed. The
+// others go to random members, which spreads it faster, because fewer of them know it already.
 const PatternStep = 2
 
-// MinUserSteps keeps two rounds in a row from having the same targets.
+// MinUserSteps is the fewest fixed targets that the program's broadcasts rotate through. It keeps
+// two gossip rounds in a row from having the same targets.
 const MinUserSteps = 4
 
-// PatternLasts is how long all nodes use the same distances. Updates spread in much less
-// time, and a bad pattern does not last long enough to do harm.
+// PatternLasts is how often all nodes change their fixed gossip targets. It is long enough for an
+// update to spread, and too short for a bad choice to do harm.
 const PatternLasts = 10 * time.Second
 
-// UserStep returns the step of the pattern for the next packet that has only broadcasts. Only the Delegate knows how
-// often a broadcast was sent. So the distances take turns. There are few of them, so that a broadcast in a
-// TransmitLimitedQueue meets each of them.
+// UserStep selects the fixed target for the next packet that has only the program's broadcasts.
+// Only the Delegate knows how often a broadcast was sent, so the targets simply rotate. They are
+// few enough that a broadcast in a TransmitLimitedQueue reaches each.
 func (p *Pacer) UserStep() int {
 	p.user.step = (p.user.step + 1) % max(MinUserSteps, transmit.SteppedLimit(p.params.RetransmitMult, p.table.Live())/PatternStep)
 	return p.user.step
 }
 
-// NextDistance returns the distance of the member whose turn it is in a shortened round. Each node begins at a random
-// distance, or updates would only creep from neighbour to neighbour.
+// NextDistance selects the next gossip target while a congested transport allows only few packets.
+// It returns the target's distance from this node in the order of name hashes. Successive calls go
+// through all members. They start at random, or updates would only move from neighbour to
+// neighbour.
 func (p *Pacer) NextDistance(rng *rand.Rand) int {
 	if p.user.distance == 0 {
 		p.user.distance = rng.Int()

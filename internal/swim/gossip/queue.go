@@ -8,10 +8,11 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// The classes of updates. Without load all share one queue.
+// The classes of updates, most urgent first. During heavy churn each has its own queue; otherwise
+// all share one.
 const (
-	Suspicion table.Class = iota // also refutations, and all updates about this node
-	Death                        // also leaves
+	Suspicion table.Class = iota // suspect messages, refutations, updates about this node
+	Death                        // dead messages and leaves
 	Join
 	MetaChange
 	classes
@@ -25,8 +26,9 @@ func InOrder(first table.Class) [classes]table.Class {
 	return order
 }
 
-// FirstClass returns the class that fills the next packet first. That is Accusation for half of the
-// packets, and each other class for a sixth. So no class starves, however long its messages are.
+// FirstClass picks at random which class of updates goes into the next packet first. Suspicion gets
+// half of the packets, and each other class a sixth. So no class starves, however long its messages
+// are.
 func FirstClass(rng *rand.Rand) table.Class {
 	if first := table.Class(rng.IntN(6)); first <= MetaChange {
 		return first
@@ -34,15 +36,16 @@ func FirstClass(rng *rand.Rand) table.Class {
 	return Suspicion
 }
 
-// Queue holds the updates that a node still has to send. The zero value is ready. Its user keeps the entry of each
-// member, so that a newer update can replace an older one, and calls Free for each entry that has left the queue.
+// Queue holds the updates that a node still has to send. The zero value is ready. The caller stores
+// each member's entry, so that a newer update can replace an older one, and calls Free for each
+// entry that has left the queue.
 type Queue struct {
-	queue       transmit.Queue[table.Update]   // all updates; under load only Accusation
-	later       []transmit.Queue[table.Update] // the other classes; nil without load
-	offers      *Offers                        // nil without load
+	queue       transmit.Queue[table.Update]   // all updates; in heavy churn only Suspicion
+	later       []transmit.Queue[table.Update] // the other classes, in heavy churn; else nil
+	offers      *Offers                        // nil except during heavy churn
 	free        *transmit.Entry[table.Update]  // unused entries, chained by Next
-	made        int                            // number of entries, in queue and in free
-	ticketEntry *transmit.Entry[table.Update]  // the entry that ticket waits for, or nil
+	made        int                            // allocated entries, queued or free
+	ticketEntry *transmit.Entry[table.Update]  // the update that a caller waits for, or nil
 	ticket      swim.Ticket
 	answered    answered
 }
@@ -55,10 +58,11 @@ func (q *Queue) Of(class table.Class) *transmit.Queue[table.Update] {
 	return &q.later[class-1]
 }
 
-// Offers returns the offers that were sent since the load began, or nil without load.
+// Offers returns the list of records that this node has offered to send on request. It is nil
+// except during heavy churn.
 func (q *Queue) Offers() *Offers { return q.offers }
 
-// Divide gives each class its own queue, because a load begins. It returns all entries.
+// Divide gives each class of updates its own queue when heavy churn begins. It returns all entries.
 func (q *Queue) Divide() []*transmit.Entry[table.Update] {
 	q.later = make([]transmit.Queue[table.Update], classes-1)
 	q.offers = new(Offers)
@@ -69,7 +73,7 @@ func (q *Queue) Divide() []*transmit.Entry[table.Update] {
 	return all
 }
 
-// Unite undoes Divide.
+// Unite moves all updates back into one queue when heavy churn ends.
 func (q *Queue) Unite() {
 	for i := range q.later {
 		for _, e := range q.later[i].All() {
@@ -79,9 +83,9 @@ func (q *Queue) Unite() {
 	q.later, q.offers = nil, nil
 }
 
-// Push queues n, and returns its entry. e is the entry of an older update about the same member, or nil. size is the
-// length of the message. The update starts as if it had been sent headStart times; headStart must be below the
-// transmit limit. If a ticket has waited for the older update, it completes in fx.
+// Push queues the update n, whose message has size bytes, and returns its entry. n counts as
+// already sent headStart times, which must be below the transmit limit. It replaces e, an older
+// update about the same member, unless e is nil. A caller that waits for e is released through fx.
 func (q *Queue) Push(fx *swim.Effects, e *transmit.Entry[table.Update], n table.Update, size, headStart int) *transmit.Entry[table.Update] {
 	if e == nil {
 		e = q.new()
@@ -95,8 +99,9 @@ func (q *Queue) Push(fx *swim.Effects, e *transmit.Entry[table.Update], n table.
 	return e
 }
 
-// Await makes ticket wait until e has been sent often enough. One ticket can wait at a time, which
-// suffices because only the update about this node is waited for.
+// Await registers a caller, identified by ticket, that waits until the update e has been sent often
+// enough. Only one can wait at a time, which suffices because callers wait only for the update
+// about this node.
 func (q *Queue) Await(e *transmit.Entry[table.Update], ticket swim.Ticket) {
 	q.ticketEntry, q.ticket = e, ticket
 }
@@ -108,15 +113,15 @@ func (q *Queue) complete(fx *swim.Effects, e *transmit.Entry[table.Update]) {
 	}
 }
 
-// GiveHeadStart lets e, which may be nil, continue as if it had been sent headStart times. It never lowers
-// that number. headStart must be below the transmit limit.
+// GiveHeadStart makes e count as sent at least headStart times, so that it is sent less often. e
+// may be nil. headStart must be below the transmit limit.
 func (q *Queue) GiveHeadStart(e *transmit.Entry[table.Update], headStart int) {
 	if e != nil {
 		q.Of(e.Value.Class).Raise(e, headStart)
 	}
 }
 
-// LeastSent returns how often the update that is next has been sent, or -1 without updates.
+// LeastSent returns the transmit count of the update that is sent next, or -1 without updates.
 func (q *Queue) LeastSent() int { return q.queue.LeastSent() }
 
 // Len returns the number of members about which updates wait.
@@ -128,8 +133,8 @@ func (q *Queue) Len() int {
 	return n
 }
 
-// updateBlock is the number of entries that are allocated together. With what the allocator
-// adds they fill 2,048 bytes.
+// updateBlock is the number of entries that are allocated together. With the allocator's header
+// they fill 2,048 bytes.
 const updateBlock = 31
 
 // new returns an unused entry.
@@ -147,8 +152,8 @@ func (q *Queue) new() *transmit.Entry[table.Update] {
 	return e
 }
 
-// Free takes back an entry that has left the queue, and completes its ticket in fx. When the queue is empty,
-// the memory of a past flood of updates is freed.
+// Free recycles an entry that has left the queue. A caller that waits for its update is released
+// through fx. If the queue is now empty, surplus entries are freed.
 func (q *Queue) Free(fx *swim.Effects, e *transmit.Entry[table.Update]) {
 	q.complete(fx, e)
 	*e = transmit.Entry[table.Update]{Next: q.free}

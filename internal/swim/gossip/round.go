@@ -7,17 +7,18 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// Round is what all packets of a round have in common.
+// Round describes one round of gossip, which sends a packet to each of a few members.
 type Round struct {
-	Limit      int  // the transmit limit
+	Limit      int  // how often each update is sent
 	HasUpdates bool // the round carries updates about members
-	Routine    bool // the round has neither updates nor new broadcasts, and only asks the Delegate
-	Share      bool // half of the first packet is kept for broadcasts, except within a burst of updates
-	Needed     int  // packets that are sent even if they are not full: see congestion
+	Routine    bool // no updates or new broadcasts are known; the round only polls the Delegate
+	Share      bool // reserve half of the first packet for broadcasts; false in a burst of updates
+	Needed     int  // packets that are sent even if they are not full; fewer during congestion
 }
 
-// Begin decides what a round of that many packets carries, and takes its cost from the budgets. waiting is the length
-// of the queue. Under load the round carries only broadcasts.
+// Begin starts a gossip round with the given number of packets. It decides what they carry, and
+// counts them against the rate limits. waiting is the number of queued updates. During heavy churn,
+// updates are sent separately, and this round carries only the program's broadcasts.
 func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 	interval, userFresh := p.params.GossipInterval, p.user.fresh
 	r := Round{Limit: p.TransmitLimit(), Needed: packets}
@@ -28,20 +29,22 @@ func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 	case r.HasUpdates:
 	case p.Slow(now):
 		r.Needed = min(1, packets)
-	case p.Congested(now): // a failing transport gets two, because one may be lost
+	case p.Congested(now): // a failing transport gets two packets, because one may be lost
 		r.Needed = min(2, packets)
 	}
 	if userFresh {
 		p.user.fresh = false
-		if p.user.busyUntil.Sub(now) < userBurst*interval { // rounds for other updates must not run up a debt
-			p.user.busyUntil = swim.MaxTime(p.user.busyUntil, now).Add(2 * interval) // for the repeats too
+		// Cap the rate limiter of broadcasts at userBurst. Broadcasts also travel early in packets
+		// with updates, which would otherwise push it ahead without limit.
+		if p.user.busyUntil.Sub(now) < userBurst*interval {
+			p.user.busyUntil = swim.MaxTime(p.user.busyUntil, now).Add(2 * interval) // includes the repeats
 		}
 	}
 	p.updates.sent(now, interval, r.HasUpdates, r.Limit/max(1, p.params.GossipNodes))
 	return r
 }
 
-// Filled follows a packet with updates. full says that it had no room for all updates.
+// Filled is called after a packet was filled with updates. full means that not all of them fitted.
 func (p *Pacer) Filled(full bool) {
 	if p.load != nil {
 		p.load.full, p.load.fresh = full, false
@@ -53,25 +56,27 @@ func (p *Pacer) Filled(full bool) {
 // Full reports whether the last packet of a Round had no room for all updates.
 func (p *Pacer) Full() bool { return p.updates.full }
 
-// End follows the last packet of r.
+// End is called after the last packet of r.
 func (p *Pacer) End(r Round, recentRefutation bool) {
 	if p.updates.full {
 		p.updates.fresh = p.freshRounds(recentRefutation) // for the updates that had no room
 	} else if r.HasUpdates && p.expectsUpdates(recentRefutation) {
-		// The round costs a quarter more. So a steady flow of accusations and refutations travels in fewer and fuller packets.
+		// Count this round as 25 % more against the rate limit, so that a steady flow of suspect
+		// messages and refutations travels in fewer and fuller packets.
 		p.updates.urgentBusyUntil = p.updates.urgentBusyUntil.Add(p.params.GossipInterval / 4)
 	}
 }
 
-// Debt returns for how long the budget for updates about members is used up.
+// Debt returns how long the rate limiter for gossiping updates needs to recover fully.
 func (p *Pacer) Debt(now time.Time) time.Duration { return max(0, p.updates.busyUntil.Sub(now)) }
 
 // TransmitLimit returns how often each update is sent.
 func (p *Pacer) TransmitLimit() int { return transmit.Limit(p.params.RetransmitMult, p.table.Len()) }
 
-// ManyHaveCrashed reports whether this node is spreading the update about a crash that has hit many members,
-// but fewer than half. Then gossip leaves out the accused, because it would otherwise miss some of the
-// living. An accused member that lives is told by the pings of witnesses and of final probes.
+// ManyHaveCrashed reports whether this node is spreading the news that many members, but fewer than
+// half, have crashed. Gossip then skips suspect and dead members, so that enough packets reach the
+// alive ones. A wrongly suspected member still learns of the suspicion from the pings that check
+// it.
 func (p *Pacer) ManyHaveCrashed() bool {
 	failing := p.suspectOrDead()
 	return p.updates.crashRounds > 0 && ManySuspects <= failing && failing < p.table.Count(swim.Alive)

@@ -6,17 +6,20 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// All members look for the same lost member, and one that was frozen answers all of them at once. But one push/pull
-// brings it back, and gossip tells the rest. So a node that has an answer waits for its turn: see swim.Stagger.
+// All members ping the same lost member, and one that was frozen answers all of them at once. If
+// each then started a push/pull, they would overload it. One push/pull is enough, because gossip
+// informs the rest. So a node that gets an answer first waits for a random time (swim.Stagger).
 
-// isLate reports whether a request that was sent at that time has waited at its target, and so those of other nodes too.
+// isLate reports whether an answer that arrives now is late for a request made at sent. The request
+// was then probably queued at its target, along with those of other nodes.
 func (h *Search) isLate(now, sent time.Time) bool { return now.Sub(sent) > h.p.ProbeTimeout/2 }
 
-// Answered plans a push/pull with a lost member, which has answered the ping that was sent at that time.
+// Answered plans a push/pull with a member that was declared dead, but has answered a ping. sent is
+// when the ping was sent.
 func (h *Search) Answered(now, sent time.Time, name string) {
 	switch l := h.named(name); {
 	case l == nil:
-	case l.alone: // this node has had its turn, and needs a second attempt: see Recognize
+	case l.alone: // Recognize needs a second attempt, and this node has already waited once
 		l.dialAt = now
 	case h.isLate(now, sent):
 		h.planDial(now, l, h.others())
@@ -25,7 +28,8 @@ func (h *Search) Answered(now, sent time.Time, name string) {
 	}
 }
 
-// Announced is Answered for a lost member that has sent its own record, as it may have to all members.
+// Announced plans a push/pull with a member that was declared dead, but has sent its own alive
+// message. The delay is random, because all other members may have received that message too.
 func (h *Search) Announced(now time.Time, name string) {
 	if l := h.named(name); l != nil {
 		h.planDial(now, l, h.others())
@@ -39,20 +43,22 @@ func (h *Search) planDial(now time.Time, l *lost, nodes int) {
 	}
 }
 
-// others counts the members that may have the same answer as this node.
+// others returns how many other members may want to reconnect to the same member at this moment.
 func (h *Search) others() int { return h.table.Live() - 1 }
 
-// step is enough time for a push/pull, and for the gossip of its result.
+// step returns the time by which nodes stagger their reconnects to one member: enough for a
+// push/pull and the gossip of its result.
 func (h *Search) step() time.Duration { return h.firstDelay() / healFirst }
 
-// pingsInAStep estimates how many pings all nodes together send to one lost member in a step.
+// pingsInAStep estimates how many pings one dead member gets from the whole cluster within
+// h.step().
 func (h *Search) pingsInAStep() int {
 	_, recent := h.losses()
 	lastDelay := max(h.interval/2, h.firstDelay())
 	return int(time.Duration(h.table.Live()) * h.step() / lastDelay / time.Duration(max(1, len(recent))))
 }
 
-// nextAnswered returns the lost member whose push/pull is due first, or nil.
+// nextAnswered returns the dead member that has answered and whose push/pull is due first, or nil.
 func (h *Search) nextAnswered() (next *lost) {
 	if h.leaving {
 		return nil
@@ -65,7 +71,7 @@ func (h *Search) nextAnswered() (next *lost) {
 	return next
 }
 
-// TryAnswered returns the push/pulls with lost members that are due.
+// TryAnswered returns the due push/pulls with members that were declared dead but have answered.
 func (h *Search) TryAnswered(now time.Time) (dials []swim.Dial) {
 	for l := h.nextAnswered(); l != nil && !l.dialAt.After(now); l = h.nextAnswered() {
 		l.dialAt = time.Time{}
@@ -74,8 +80,10 @@ func (h *Search) TryAnswered(now time.Time) (dials []swim.Dial) {
 	return dials
 }
 
-// PostponeSeed follows the answer of a seed to the attempt that began at that time. It reports whether this node leaves
-// the push/pull to its next attempt. That one does not wait again, because the seed may be behind a slow link.
+// PostponeSeed is called when a seed answers the attempt that started at began. It reports whether
+// this node postpones the push/pull to another attempt, because a late answer suggests that the
+// seed was frozen and now answers all nodes at once. The next attempt is never postponed, because
+// the seed may just be behind a slow link.
 //
 // A seed with a round trip of over 0.1 s looks like one that was frozen, so it can be found some
 // seconds later than a near one.

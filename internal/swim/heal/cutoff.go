@@ -5,26 +5,29 @@ import (
 	"time"
 )
 
-// newMemberTime is how long before a member's loss its successor may have joined. Kubernetes kills a pod after 30 s.
+// A new member may be the replacement of a failed one even if it joined up to newMemberTime before
+// the failure. Kubernetes kills the old pod after 30 s.
 const newMemberTime = 45 * time.Second
 
-// cutOffFor is how long a silent seed counts as cut off. A host that was switched off looks the same, and must not
-// leave a whole cluster with a problem for days.
+// cutOffFor is how long a silent seed is reported as cut off. A host that was switched off looks
+// the same, and must not make a whole cluster report a problem for days.
 const cutOffFor = time.Hour
 
-// SeedFailed says why an attempt at the seed arg has failed. A closed port shows that the process there has ended.
+// SeedFailed records why an attempt at the seed arg has failed. A closed port shows that the
+// process there has ended.
 func (h *Search) SeedFailed(arg string, portClosed bool) {
 	if s := h.seedOf(arg); s != nil {
 		s.mayRun = !portClosed
 	}
 }
 
-// SeedsCutOff reports whether each argument of Join leads to a lost member that may still run, and has no successor.
-// A seed that has never answered does not count, because it is no sign that a rollout has replaced the seeds.
+// SeedsCutOff reports whether a partition seems to separate this node from its seeds. That is so if
+// each seed's member was declared dead, may still be running, and has not been replaced. Seeds that
+// have never answered are ignored.
 //
-// Any new member that restores the cluster's size counts as a successor. So the result misses a
-// split while the cluster grows, and is wrongly true if the successor joined more than newMemberTime
-// before the loss.
+// Any new member that restores the cluster's size is taken as the replacement. So the result misses
+// a split while the cluster grows. It is wrongly true if the replacement joined more than
+// newMemberTime before the failure.
 func (h *Search) SeedsCutOff(now time.Time) (cutOff bool) {
 	for i := range h.seeds {
 		s := &h.seeds[i]
@@ -39,16 +42,18 @@ func (h *Search) SeedsCutOff(now time.Time) (cutOff bool) {
 	return cutOff
 }
 
-// maxArrivals bounds the joins that are remembered. One is enough to replace a seed.
+// maxArrivals limits the recent joins that are remembered, to tell whether a failed seed has been
+// replaced. A few suffice, because that takes only one join.
 const maxArrivals = 16
 
-// arrival is the join of a member. The table cannot tell it from a refutation.
+// arrival is the join of a member. It is stored here because the member list cannot tell a join
+// from a refutation.
 type arrival struct {
 	name string
 	at   time.Time
 }
 
-// Joined notes that a member has joined or returned.
+// Joined records that a member has joined or returned.
 func (h *Search) Joined(now time.Time, name string) {
 	h.arrivals = slices.DeleteFunc(h.arrivals, func(a arrival) bool { return a.name == name })
 	if len(h.arrivals) == maxArrivals {
@@ -57,7 +62,7 @@ func (h *Search) Joined(now time.Time, name string) {
 	h.arrivals = append(h.arrivals, arrival{name, now})
 }
 
-// established counts the living members that are no newcomers.
+// established counts the alive and suspect members that have not joined within newMemberTime.
 func (h *Search) established(now time.Time) int {
 	count := h.table.Live()
 	for _, a := range h.arrivals {

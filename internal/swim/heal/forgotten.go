@@ -5,14 +5,16 @@ import (
 	"time"
 )
 
-// A seed that is killed may be back before any member has missed it. It then answers pings, and knows none of the
-// members that send them. It cannot join them, because they may be another cluster whose member had its name and
-// address. So it only says in its acks that it does not know them, and those that have it as a seed try it again.
+// A seed that is killed may restart before any member has missed it. It then answers pings, but
+// knows none of the members that send them. It cannot join them, because they may be another
+// cluster whose member had its name and address. So it only reports in its acks that it does not
+// know them, and the members that have it as a seed join it again.
 //
 // A seed whose UDP is blocked sends no such acks, and finds its cluster only with the next
 // push/pull.
 
-// Forgotten tries the seeds where a member was, because that member does not know this node.
+// Forgotten is called when a member's ack says that it does not know this node, so it has probably
+// restarted. If that member is a seed, this node joins it again.
 func (h *Search) Forgotten(now time.Time, name string) {
 	for i := range h.seeds {
 		s := &h.seeds[i]
@@ -25,17 +27,18 @@ func (h *Search) Forgotten(now time.Time, name string) {
 	h.PlanSeeds(now)
 }
 
-// When most members are killed and come back at new addresses, a seed hands out their old addresses until it has
-// declared these dead. A node with such a table gossips and exchanges tables with nobody, and hears nothing. So a node
-// whose probes fail one after the other soon after Join asks its seeds for their tables again.
-// Checksums cannot replace that, because they need a probe that is answered.
+// When most members are killed and come back at new addresses, a seed hands out their old addresses
+// until it has declared them dead. A node with such a member list reaches nobody by gossip or
+// push/pull, and receives nothing. So a node whose probes keep failing soon after Join fetches the
+// lists of its seeds again. The checksums in probes cannot detect this case, because they need a
+// probe that is answered.
 const (
 	staleFailures = 3           // failed probes in a row
-	staleTime     = time.Minute // after Join
+	staleTime     = time.Minute // how long after Join the rule applies
 )
 
-// RenewTable follows that many failed probes in a row. It tries one more seed as if that had forgotten this node, and
-// reports whether there was one.
+// RenewTable joins a seed again to get a fresh member list, if probes keep failing soon after Join.
+// failures is how many have failed in a row. It reports whether it has found a seed to retry.
 func (h *Search) RenewTable(now time.Time, failures int) bool {
 	if failures < staleFailures {
 		return false

@@ -5,10 +5,13 @@ import (
 	"slices"
 )
 
-// An address that no member has is not always a missing member. The rules of this file are for problems and readiness
-// only. Such an address is still tried, because it may be a tunnel to another part of the cluster.
+// A seed address that no member advertises may still lead to a member, such as a loopback address
+// or a load balancer. This file recognizes those cases, so that problem reports and readiness do
+// not show a missing member. Such an address is still retried, because it may be a tunnel to
+// another part of the cluster.
 
-// accountedFor is occupied, and also counts the addresses that stand for a member indirectly.
+// accountedFor reports for each address whether a member is reached there, even if only through
+// loopback or a load balancer.
 func (h *Search) accountedFor(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	both := make([]netip.AddrPort, 0, 2*len(addrs))
 	for _, at := range addrs {
@@ -27,8 +30,8 @@ func (h *Search) accountedFor(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	return found
 }
 
-// asAdvertised replaces an address that means "this host" by the one that a member on this host would advertise.
-// Debian resolves a host's own name to 127.0.1.1.
+// asAdvertised replaces an address that means "this host" by the one that a member on this host
+// would advertise. Debian resolves a host's own name to 127.0.1.1.
 func (h *Search) asAdvertised(at netip.AddrPort) netip.AddrPort {
 	self := h.self()
 	meansThisHost := at.Addr().IsLoopback() || at.Addr().IsUnspecified()
@@ -38,14 +41,16 @@ func (h *Search) asAdvertised(at netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(self.Addr().Addr(), at.Port())
 }
 
-// IsOwnAddress reports whether at is the advertised address of this node, or its port on the loopback interface.
+// IsOwnAddress reports whether at is the advertised address of this node, or its port on the
+// loopback interface.
 func (h *Search) IsOwnAddress(at netip.AddrPort) bool {
 	self := h.self()
 	return self != nil && h.asAdvertised(at) == self.Addr()
 }
 
-// SeedReachedUnnamed is SeedReached for an answer that does not show its sender: that of v0.7.0 behind a balancer.
-// No departure can be tied to such a seed, so the answer counts until an attempt fails.
+// SeedReachedUnnamed records that a node has answered at the seed arg without giving its name, as
+// hashicorp/memberlist does behind a load balancer. This node cannot tell when that member leaves,
+// so it assumes that the seed leads to the cluster until a connection to it fails.
 func (h *Search) SeedReachedUnnamed(arg string, at netip.AddrPort) {
 	if s := h.seedOf(arg); s != nil {
 		s.unnamed = at
@@ -54,7 +59,8 @@ func (h *Search) SeedReachedUnnamed(arg string, at netip.AddrPort) {
 
 func (h *Search) leadsToCluster(s *seed) bool { return s.unnamed.IsValid() && !h.alone() }
 
-// forgetUnnamed drops the last answer of the seed arg, and of each host name that has led to the address at.
+// forgetUnnamed stops assuming that an unidentified member answers at the seed arg, or at any seed
+// that has led to the address at.
 func (h *Search) forgetUnnamed(arg string, at netip.AddrPort) {
 	for i := range h.seeds {
 		if s := &h.seeds[i]; s.Arg == arg || s.unnamed == at {
@@ -70,8 +76,9 @@ func networkOf(at netip.AddrPort) network {
 	return network{at.Addr().Is4(), at.Addr().IsLinkLocalUnicast()}
 }
 
-// OnOtherNetworks returns the listed addresses of a kind that no known or lost member has, such as the AAAA records of
-// hosts whose members listen on IPv4. That needs other members and a seed among them, or the addresses may be the only way in.
+// OnOtherNetworks returns the program's seed addresses of a kind that no current or dead member
+// uses, such as IPv6 addresses in an IPv4 cluster. It returns none if this node is alone or no seed
+// is a member, because those addresses may then be the only way into the cluster.
 func (h *Search) OnOtherNetworks() []netip.AddrPort {
 	used := map[network]bool{}
 	var missing []netip.AddrPort

@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// A program may keep a list of seeds, and give only those to Join that are no members. This file says which seeds
-// are members, of that list and of the arguments of Join.
+// A program may keep a list of seeds, and pass to Join only those that are not members yet. This
+// file determines which seeds are members, both for that list and for the arguments of Join.
 
-// ListSeeds takes the program's list of seeds, and returns for each address whether a member is there. An invalid
-// address stands for a seed that was not found. It may be one of the members that were listed before, so these stay listed.
+// ListSeeds stores the program's list of seeds, and returns for each address whether a member is
+// there. An invalid address represents a seed whose name could not be resolved. In that case the
+// members in the previous list are kept, because that seed may be one of them.
 func (h *Search) ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	listed := slices.Clone(addrs)
 	if slices.Contains(addrs, netip.AddrPort{}) {
@@ -23,7 +24,8 @@ func (h *Search) ListSeeds(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	return h.occupied(addrs)
 }
 
-// occupied returns for each address whether a living member has it, or has answered there.
+// occupied returns for each address whether an alive or suspect member has it, or has answered
+// there.
 func (h *Search) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	found := make(map[netip.AddrPort]bool, len(addrs))
 	for _, at := range addrs {
@@ -43,7 +45,9 @@ func (h *Search) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	for i := range h.seeds {
 		s := &h.seeds[i]
 		for _, r := range s.nodes {
-			// A balancer that once led to this node does not show that the lost members are gone for good.
+			// A seed address may be a load balancer that once led to this node itself. Do not count
+			// that as a member there if this node has lost all others and its last attempt found
+			// nobody. The address may still lead to the lost members.
 			outdated := r.name == h.p.Name && !s.occupied && lostAll
 			if !r.advertised && !h.isAway(r) && !outdated {
 				mark(r.at)
@@ -53,7 +57,8 @@ func (h *Search) occupied(addrs []netip.AddrPort) map[netip.AddrPort]bool {
 	return found
 }
 
-// NoSeed reports whether this node has seeds, and none of them is a living member. This node counts too.
+// NoSeed reports whether this node has seeds, but none of them is an alive or suspect member. This
+// node itself qualifies as such a member.
 func (h *Search) NoSeed() bool {
 	addrs := slices.Clip(h.listed)
 	for i := range h.seeds {
@@ -75,26 +80,30 @@ func (h *Search) NoSeed() bool {
 	return true
 }
 
-// hasMovedFrom reports whether s no longer leads to r, which must not be away. A member with a new
-// address is still behind its host name or balancer.
+// hasMovedFrom reports whether r, a member once found at the seed s, now has another address. r
+// must be alive or suspect. The result is false if s is a host name or a load balancer, because
+// these follow a member to its new address.
 func (h *Search) hasMovedFrom(s *seed, r seedNode) bool {
 	return s.Addr.IsValid() && r.advertised && h.table.Named(r.name).Addr() != r.at
 }
 
-// OnlyOwnSeeds reports whether a node that is alone has seeds, and is at each of them. The program's list
-// overrules the arguments of Join.
+// OnlyOwnSeeds reports whether a lone node has seeds, and all of them lead to the node itself. If
+// the program has a list of seeds, that list is used instead of the arguments of Join.
 func (h *Search) OnlyOwnSeeds() bool {
 	if isMember := h.Listed(); isMember != nil {
 		return !slices.ContainsFunc(h.listed, func(at netip.AddrPort) bool { return !isMember[at] })
 	}
 	expectsOthers := func(s seed) bool {
-		silentAboutLost := s.Addr.IsValid() && len(h.lost) > 0 // only a host name can say that the others are gone for good
+		// If members were declared dead, this node still expects them, unless the seed is a host
+		// name that now leads only to this node. An IP address cannot show that they are gone.
+		silentAboutLost := s.Addr.IsValid() && len(h.lost) > 0
 		return !s.had(h.p.Name) || silentAboutLost
 	}
 	return len(h.seeds) > 0 && !slices.ContainsFunc(h.seeds, expectsOthers)
 }
 
-// Listed returns for each address of the program's list whether no member is missing there. A hidden member is not missing.
+// Listed reports for each of the program's seed addresses whether a member is reached there, even
+// one that is left out of Members.
 func (h *Search) Listed() map[netip.AddrPort]bool {
 	if len(h.listed) == 0 {
 		return nil

@@ -1,18 +1,19 @@
-// Package heal decides which lost members and which seeds a node tries to reach, and when. A lost member is one
-// that was declared dead. A seed is an address that Join was given, and its residents are the nodes that were found
-// there. The core sends the pings and opens the streams.
+// Package heal decides which lost members and which seeds a node tries to reach, and when. A lost
+// member is one that was declared dead. A seed is an address that Join was given, and its seed
+// nodes are the nodes that were found there. The core sends the pings and opens the connections.
 //
-// A node remembers the members that failed, also after they have left the
-// table, and pings one of them now and then. So the two halves of a partition find each
-// other again, however long it lasted. seeds.go does the same with the addresses
-// that Join was given.
+// In plain SWIM, the two sides of a partition declare each other dead and never meet again. So a
+// node remembers the members that failed, also after they were removed from the member list, and
+// pings one of them now and then. The sides then merge, however long the partition lasted. seeds.go
+// does the same for the seeds.
 //
-//	ping b ─► ack ─► read b's table ─┬─ our cluster ────► exchange tables (push/pull)
-//	                                 └─ another cluster ► forget the address, and say so
+//	ping b ─► ack ─► read b's list ─┬─ our cluster ────► exchange lists (push/pull)
+//	                                └─ another cluster ► forget the address, and log it
 //
-// An answer alone proves nothing, because the address of a dead member may belong to a
-// member of another cluster by now, even to one with the same name. So this node reads
-// the other table before it merges anything: see [Search.Recognize]. answer.go decides how soon it does.
+// An ack alone proves nothing, because the address of a dead member may belong to a member of
+// another cluster by now, even to one with the same name. So [Search.Recognize] checks the other
+// member list before this node merges anything. answer.go decides how soon after the ack that
+// happens.
 package heal
 
 import (
@@ -26,42 +27,45 @@ import (
 )
 
 const (
-	// maxLost is how many lost members are remembered. When there are more, the oldest goes. But those
-	// that have never answered this node go first, because they may be invented.
+	// maxLost is how many dead members this node remembers in order to reconnect. Beyond that it
+	// drops the oldest, starting with those that have never answered it, because they may be
+	// forged.
 	maxLost = 256
 
-	// The first attempt comes about healFirst·ProbeInterval after a loss. Each further
-	// pause is twice as long, up to HealInterval. The real pause is between half of that
-	// and one and a half times that, so that the members do not act together.
+	// A member is first pinged again about healFirst probe intervals after it was declared dead.
+	// Each further delay is twice as long, up to HealInterval. A random factor of 0.5 to 1.5 keeps
+	// the members from acting together.
 	healFirst = 3
 
-	// healTogether is the cluster size beyond which each member makes fewer attempts,
-	// because all members look for the same lost ones.
+	// With healTogether members or more, each one pings dead members less often, because all ping
+	// the same ones.
 	healTogether = 32
 
-	// restartIntervals is for how many ProbeIntervals after a crash a lone node with the member's
-	// name and address may be its new process. It covers the first two attempts.
+	// For restartIntervals ProbeIntervals after a member has crashed, a lone node with its name and
+	// address may be that member, restarted. That covers the first two attempts to reconnect.
 	restartIntervals = 15
 
-	// stillAloneIntervals is for how many ProbeIntervals after the crash that node may be found
-	// alone once more. It covers the third attempt.
+	// A lone node with a crashed member's name and address is accepted as that member if a second
+	// connection finds it still alone. That must happen within stillAloneIntervals ProbeIntervals
+	// of the crash, which covers the third attempt to reconnect.
 	stillAloneIntervals = 3 * restartIntervals
 )
 
-// lost is a failed member that this node looks for.
+// lost is a failed member that this node tries to reach again.
 type lost struct {
 	node       *swim.Node
 	since      time.Time
-	cluster    swim.ClusterIDs // this node's when it lost the member, whatever it merges later
-	unverified bool            // it has never answered this node
-	answered   bool            // since it was lost
-	reached    bool            // tables were exchanged, and the member is still not alive here
-	crashed    bool            // witnesses have seen its process end
-	alone      bool            // soon after that, a node with its name and address was found alone
-	dialAt     time.Time       // it has answered, and gets a push/pull at that time: see Answered
+	cluster    swim.ClusterIDs // this node's cluster ids at the time of the loss
+	unverified bool            // the member has never answered this node
+	answered   bool            // the member has answered since it was lost
+	reached    bool            // lists were exchanged, but the member is still not alive here
+	crashed    bool            // fast crash detection has found that its process ended
+	alone      bool            // soon after the crash, a lone node had its name and address
+	dialAt     time.Time       // when the push/pull after its answer is due, or zero
 }
 
-// Search holds the lost members and the seeds of one node. After each call that takes the time, Next may have changed.
+// Search tries to reconnect one node to its seeds and to the members that it has declared dead. Any
+// method with a now parameter may change the result of Next.
 type Search struct {
 	p     *swim.Params
 	table *table.Table // only read
@@ -71,24 +75,25 @@ type Search struct {
 	left     []leaver  // the oldest first
 	arrivals []arrival // the oldest first
 	seeds    []seed
-	listed   []netip.AddrPort // see ListSeeds
-	due      time.Time        // of the next ping to a recent loss, or zero
-	olderDue time.Time        // the same for the older losses: see swim.SplitLosses
-	interval time.Duration    // the last pause, before the random part; 0 after a loss
+	listed   []netip.AddrPort // the program's list of seeds, from ListSeeds
+	due      time.Time        // when the next ping to a recently lost member is due, or zero
+	olderDue time.Time        // the same for members lost long before the latest ones
+	interval time.Duration    // the last delay between pings, before jitter; 0 after a loss
 	leaving  bool
 }
 
-// New returns a search for nothing.
+// New returns a Search without lost members or seeds.
 func New(p *swim.Params, members *table.Table, rng *rand.Rand) Search {
 	return Search{p: p, table: members, rng: rng}
 }
 
-// self returns nil if this node is no member.
+// self returns this node's own entry, or nil if it is not in the member list.
 func (h *Search) self() *table.Member { return h.table.Peek(h.p.Name) }
 
 func (h *Search) alone() bool { return h.table.Alone(h.self()) }
 
-// Next returns when the next ping to a lost member, push/pull with one, or attempt at a seed is due. It is zero if none is.
+// Next returns when the next action is due: a ping to a lost member, a push/pull with one, or an
+// attempt at a seed. It returns zero if nothing is planned.
 func (h *Search) Next() time.Time {
 	next := h.nextPing()
 	if s := h.nextSeed(); s != nil && (next.IsZero() || s.due.Before(next)) {
@@ -113,10 +118,11 @@ func (h *Search) losses() (older, recent []lost) {
 	return swim.SplitLosses(h.lost, func(l lost) time.Time { return l.since })
 }
 
-// Stop ends the search, because this node leaves. The plans for seeds end with the next PlanSeeds.
+// Stop ends all attempts, because this node leaves. The next PlanSeeds cancels those at seeds.
 func (h *Search) Stop() { h.leaving, h.due = true, time.Time{} }
 
-// Lost begins to look for a member that was declared dead. cluster is that of this node.
+// Lost starts the attempts to reach a member that was declared dead. cluster holds this node's
+// current cluster ids.
 func (h *Search) Lost(now time.Time, m *table.Member, cluster swim.ClusterIDs) {
 	n := &m.Record().Node
 	h.Found(n.Name)
@@ -133,14 +139,14 @@ func dropOldest[T any](list []T, expendable func(T) bool) []T {
 	return slices.Delete(list, i, i+1)
 }
 
-// Crashed says whether witnesses have seen the process of a lost member end.
+// Crashed records whether fast crash detection has found that a lost member's process ended.
 func (h *Search) Crashed(name string, crashed bool) {
 	if l := h.named(name); l != nil {
 		l.crashed = crashed
 	}
 }
 
-// Members returns the lost members.
+// Members returns the dead members that this node still tries to reach.
 func (h *Search) Members() (nodes []*swim.Node) {
 	for _, l := range h.lost {
 		nodes = append(nodes, l.node)
@@ -148,16 +154,16 @@ func (h *Search) Members() (nodes []*swim.Node) {
 	return nodes
 }
 
-// Reconnects reports whether this node looks for a lost member of that name.
+// Reconnects reports whether this node is trying to reach a lost member of that name.
 func (h *Search) Reconnects(name string) bool { return h.named(name) != nil }
 
-// ReconnectsAt reports whether this node looks for a lost member of that name at that address.
+// ReconnectsAt reports whether this node is trying to reach a lost member of that name and address.
 func (h *Search) ReconnectsAt(name []byte, at netip.AddrPort) bool {
 	return slices.ContainsFunc(h.lost, func(l lost) bool { return l.node.Name == string(name) && l.node.AddrPort() == at })
 }
 
-// KnewAt reports whether this node knows, or has lost, a member of that name at that
-// address.
+// KnewAt reports whether a member of that name and address is in the member list, or is a dead one
+// that this node tries to reach.
 func (h *Search) KnewAt(name []byte, at netip.AddrPort) bool {
 	if m := h.table.Find(name); m != nil && m.Addr() == at {
 		return true
@@ -165,7 +171,7 @@ func (h *Search) KnewAt(name []byte, at netip.AddrPort) bool {
 	return h.ReconnectsAt(name, at)
 }
 
-// named returns the lost member of that name, or nil.
+// named returns the dead member of that name that this node tries to reach, or nil.
 func (h *Search) named(name string) *lost {
 	if i := slices.IndexFunc(h.lost, func(l lost) bool { return l.node.Name == name }); i >= 0 {
 		return &h.lost[i]
@@ -173,16 +179,15 @@ func (h *Search) named(name string) *lost {
 	return nil
 }
 
-// Found ends the search for the lost member of that name. It reports whether there
-// was one.
+// Found stops the attempts to reach the lost member of that name. It reports whether there was one.
 func (h *Search) Found(name string) bool {
 	before := len(h.lost)
 	h.lost = slices.DeleteFunc(h.lost, func(l lost) bool { return l.node.Name == name })
 	return len(h.lost) < before
 }
 
-// Forget is Found, and also ends the search for the seed that Join was given as name, and for the member
-// of that name at the seeds where it was.
+// Forget stops all attempts that concern name: as a lost member, as an argument of Join, and as a
+// node that was found at a seed. It reports whether there were any.
 func (h *Search) Forget(name string) bool {
 	wasSeed := h.seedOf(name) != nil
 	wasSeedNode := h.ForgetSeedNode(name)
@@ -192,7 +197,7 @@ func (h *Search) Forget(name string) bool {
 	return wasLost || wasSeed || wasSeedNode
 }
 
-// expedite makes the pauses between pings to lost members short again.
+// expedite resets the backoff of the pings to lost members.
 func (h *Search) expedite(now time.Time) {
 	h.interval = 0
 	h.schedule(now)
@@ -200,13 +205,14 @@ func (h *Search) expedite(now time.Time) {
 
 func (h *Search) firstDelay() time.Duration { return max(healFirst*h.p.ProbeInterval, time.Second) }
 
-// longestDelay grows with the number of members, because each of them looks. So a lost member gets about
-// as many pings from a large cluster as from a small one.
+// longestDelay returns the upper limit of the backoff. It grows with the number of members, because
+// each of them pings. So a lost member gets about as many pings from a large cluster as from a
+// small one.
 func (h *Search) longestDelay() time.Duration {
 	return h.p.HealInterval * time.Duration(1+h.table.Live()/healTogether)
 }
 
-// jitter returns a random time between half of pause and one and a half times pause.
+// jitter returns a random time between 0.5 and 1.5 times delay.
 func (h *Search) jitter(delay time.Duration) time.Duration {
 	return delay/2 + swim.RandomUpTo(h.rng, delay)
 }
@@ -217,8 +223,8 @@ func (h *Search) schedule(now time.Time) {
 		h.due = time.Time{}
 	} else {
 		h.interval = min(max(2*h.interval, h.firstDelay()), h.longestDelay())
-		// A new loss may only bring the next attempt forward. Otherwise members that fail one
-		// after the other would put it off for ever.
+		// Never move the next ping back. Otherwise members that fail one after the other would
+		// postpone it for ever.
 		due := now.Add(h.jitter(h.interval))
 		if h.due.IsZero() || due.Before(h.due) {
 			h.due = due
@@ -227,7 +233,8 @@ func (h *Search) schedule(now time.Time) {
 	h.scheduleOlder(now)
 }
 
-// scheduleOlder plans a ping to one of the older losses. These always have the longest pause.
+// scheduleOlder plans a ping to a member that died long before the latest ones. Such pings always
+// use the longest delay of the backoff.
 func (h *Search) scheduleOlder(now time.Time) {
 	if older, _ := h.losses(); len(older) == 0 || h.due.IsZero() {
 		h.olderDue = time.Time{}
@@ -236,7 +243,7 @@ func (h *Search) scheduleOlder(now time.Time) {
 	}
 }
 
-// PingIsDue reports whether it is time to call NextLost.
+// PingIsDue reports whether it is time to ping a dead member, which NextLost then selects.
 func (h *Search) PingIsDue(now time.Time) bool { return !h.due.IsZero() && !h.nextPing().After(now) }
 
 // NextLost returns the lost member to ping, or nil. The caller must call Pinged afterwards.
@@ -252,13 +259,14 @@ func (h *Search) NextLost(now time.Time) *swim.Node {
 	return recent[h.rng.IntN(len(recent))].node
 }
 
-// aloneIntervals is for how many ProbeIntervals after a loss InPlaceOfProbe returns that member.
+// A lone node pings dead members in place of its probes, each for up to aloneIntervals
+// ProbeIntervals after its death.
 const aloneIntervals = 600
 
-// InPlaceOfProbe returns a lost member for the round of probes of a node that is alone, or nil.
-// If several members have fallen silent, this node is probably cut off, and in a small cluster few
-// others look for it. After one answer a member has only the usual pauses, because each answer
-// costs a push/pull.
+// InPlaceOfProbe returns a dead member for a lone node to ping instead of a probe, or nil. If
+// several members have fallen silent, this node is probably cut off, and in a small cluster few
+// others try to reach it. A member that has already answered is skipped, because each answer costs
+// a push/pull.
 func (h *Search) InPlaceOfProbe(now time.Time) *swim.Node {
 	if !h.alone() || h.due.IsZero() {
 		return nil
@@ -277,7 +285,7 @@ func (h *Search) InPlaceOfProbe(now time.Time) *swim.Node {
 	return silent[round%uint64(len(silent))]
 }
 
-// Pinged plans the next ping.
+// Pinged is called after NextLost, and plans the next ping.
 func (h *Search) Pinged(now time.Time) {
 	if h.olderIsNext() {
 		h.olderDue = time.Time{}
@@ -288,14 +296,16 @@ func (h *Search) Pinged(now time.Time) {
 	h.schedule(now)
 }
 
-// Unreached reports whether this node looks for that member, and has not exchanged tables with it yet.
+// Unreached reports whether that member was declared dead, and has had no push/pull with this node
+// since.
 func (h *Search) Unreached(name string) bool {
 	l := h.named(name)
 	return l != nil && !l.reached
 }
 
-// Reached follows a push/pull with a lost member. There may be more members to find, so the pauses become
-// short again. But a delegate may refuse this member each time. Then the pauses go on growing.
+// Reached is called after a push/pull with a member that was declared dead. Other dead members may
+// be reachable now too, so it resets the backoff of their pings, and reports whether it has. That
+// happens only once per member, because a delegate may refuse that member each time.
 func (h *Search) Reached(now time.Time, name string) (expedited bool) {
 	l := h.named(name)
 	expedited = l == nil || !l.reached
@@ -308,7 +318,7 @@ func (h *Search) Reached(now time.Time, name string) (expedited bool) {
 	return expedited
 }
 
-// Check adds the invariants of the search that do not hold.
+// Check adds a violation to broken for each invariant of the search that does not hold.
 func (h *Search) Check(broken *swim.Violations) {
 	if len(h.lost) > maxLost || len(h.seeds) > maxSeeds {
 		broken.Add("%d lost members, %d seeds", len(h.lost), len(h.seeds))

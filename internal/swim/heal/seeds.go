@@ -9,81 +9,88 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
 
-// Seeds are the addresses that the program gave to Join. This node tries them again, so
-// that nodes that start with the same seeds end in one cluster, whatever the order in
-// which they start and restart, and whatever DNS says at first.
+// Seeds are the addresses that the program gave to Join. This node keeps retrying them, so that
+// nodes with the same seeds end up in one cluster, whatever the order in which they start and
+// restart, and whatever DNS says at first. There are two kinds of retry:
 //
 //	this node is alone, or has had other members for joinTime at most   Join continues
 //	a member that was at the seed is gone, or none ever was there       the seed is a hint
 //
-// "Join continues" means that this node merges the table that it finds, because the
-// program has asked for that. With a hint this node looks at the other table first, because by now the
-// address may belong to another cluster. It merges the table if the node there has the name that was there
-// before, or if the table is that of its own cluster: see Recognize.
+// If Join continues, this node merges any member list that it finds, because the program has asked
+// for that. If the seed is a hint, Recognize checks the list first, because the address may belong
+// to another cluster by now. The list is merged if the node there has the name that was there
+// before, or belongs to this node's cluster.
 //
-// An IP address that has answered once is never more than a hint. A host name is looked up each time, so it
-// stands for the right nodes. So does the address of a balancer.
+// An IP address that has answered once is never more than a hint. A host name is looked up each
+// time, so it keeps leading to the right nodes. So does the address of a load balancer.
 const (
-	// joinTime is how long Join continues in a node that has found other members. Nodes
-	// that start together may first find each other in pairs, and the pairs have to find each
-	// other too. Nodes of one deployment may start minutes apart: ten minutes is the time
-	// after which Kubernetes calls a deployment failed.
+	// joinTime is how long after Join a node keeps joining its seeds, although it has found other
+	// members. Nodes that start together may first form pairs, which have to find each other too.
+	// They may start minutes apart: Kubernetes waits ten minutes before it calls a deployment
+	// failed.
 	joinTime = 10 * time.Minute
 
-	// maxSeeds is how many seeds are remembered. A new one replaces the oldest, if possible one whose members are gone
-	// and have not stayed unusually long.
+	// maxSeeds is how many seeds are remembered. Beyond that, the oldest short-lived seed without
+	// members is dropped, or else the oldest of all. Short-lived means that it was in use for at
+	// most twice the average time.
 	maxSeeds = 256
 
-	// maxSeedNodes is how many members are remembered for one host name.
+	// maxSeedNodes is how many nodes are remembered for one host name.
 	maxSeedNodes = 32
 
-	// A seed at which no node answers is tried seedSpeedup times in a HealInterval. With the defaults the
-	// longest pause is 15 s, and an attempt takes up to 10 s. So a seed is found within 30 s of its start.
+	// A seed at which no node answers is tried seedSpeedup times per HealInterval. With the
+	// defaults the longest delay is 15 s, and an attempt takes up to 10 s. So a seed is found
+	// within 30 s of its start.
 	seedSpeedup = 3
 
-	// seedsTogether is how many seeds are tried at a time. With more seeds to try, the pauses grow.
+	// seedsTogether is how many seeds are tried at a time. With more seeds to try, the delays grow.
 	seedsTogether = 8
 
-	// When a resident goes, seedCallers members try its seed after the first pause. The others follow at the rate
-	// that the whole cluster has with the longest pauses: three attempts a second by default.
+	// When the member at a seed address fails, not all nodes retry that seed at once. About
+	// seedCallers do after firstDelay. The others follow one by one, three a second by default.
 	seedCallers = 8
 
-	// After joinTime, the pause of the seed that was lost last is the time since then divided by seedFade.
+	// A seed that has been unreachable for over joinTime is retried ever less often. For the seed
+	// that failed last, the delay is the time since its failure divided by seedFade.
 	seedFade = 60
 )
 
 type seed struct {
 	swim.Seed
 	nodes   []seedNode
-	unnamed netip.AddrPort // see SeedReachedUnnamed
-	active  time.Time      // joinTime begins here: when Join ended, or this node was alone last
-	since   time.Time      // HealFor begins here: when Join ended, or a resident went. Zero: the search has ended
+	unnamed netip.AddrPort // where an unidentified member last answered, or invalid
+	active  time.Time      // start of joinTime: when Join ended, or this node was last alone
+	// since is when the retries began: when Join ended, or a member at this seed failed or left.
+	// They last for HealFor. It is zero if this node has given the seed up.
+	since time.Time
 
-	given  time.Time     // to Join, for the first time
-	served time.Duration // from then until a resident last went: long for a fixed server, short for a pod
+	given time.Time // when the seed was first given to Join
+	// served is how long the seed was in use: from when Join first got it until a member there last
+	// failed or left. It is long for a server, and short for a pod.
+	served time.Duration
 
-	fullSize int // with that many members, the resident that went last has been replaced
+	fullSize int // the cluster size at which the seed's failed member counts as replaced
 
-	due       time.Time     // of the next attempt; zero if none is planned
-	delay     time.Duration // before that attempt, without the random part
-	forgot    string        // a resident that is alive here and does not know this node: see Forgotten
+	due       time.Time     // when the next attempt is due; zero if none is planned
+	delay     time.Duration // the delay before that attempt, without jitter
+	forgot    string        // a member at this seed that does not know this node
 	dialing   bool
-	postponed bool // the last attempt has ended with PostponeSeed
-	justLost  bool // a resident has gone since the last attempt, so all members want to try
+	postponed bool // PostponeSeed has ended the last attempt
+	justLost  bool // a member here has gone since the last attempt, so all nodes will retry
 	occupied  bool // the last attempt has found a member
-	mayRun    bool // the last attempt since a resident went has failed, and not at a closed port
-	nonMember bool // a non-member has been reported since a resident went
+	mayRun    bool // a node may run there: the last attempt failed, but not at a closed port
+	nonMember bool // another cluster was found at this seed, and has been logged
 }
 
-// seedNode is the node that was last found at one address of a seed. It may be this node. It
-// advertises another address if the seed is a balancer, or is translated.
+// seedNode is the node that was last found at one address of a seed. It may be this node. If the
+// seed is a load balancer or is behind a NAT, the node advertises another address.
 type seedNode struct {
 	at         netip.AddrPort
 	name       string
-	advertised bool // at was its own address then
+	advertised bool // at was the node's advertised address when it was found
 }
 
-// RememberSeeds takes the addresses that a call of Join was given.
+// RememberSeeds stores the addresses that a call of Join was given, and plans their retries.
 func (h *Search) RememberSeeds(now time.Time, seeds []swim.Seed) {
 	for _, s := range seeds {
 		h.forgetUnnamed(s.Arg, s.Addr)
@@ -118,15 +125,16 @@ func (h *Search) dropOldestSeed() {
 	h.seeds = dropOldest(h.seeds, func(s seed) bool { return s.served <= 2*mean && h.isDeserted(s) })
 }
 
-// SeedReached says that the node of that name has answered at an address of the seed arg.
+// SeedReached records that the node of that name has answered at an address of the seed arg.
 func (h *Search) SeedReached(arg string, at netip.AddrPort, name string) {
 	if s := h.seedOf(arg); s != nil {
 		h.setSeedNode(s, at, name)
 	}
 }
 
-// SeedIsMember says that an address of the seed arg is that of the member with that name. The member replaces
-// a resident only if it has answered this node, because anybody can invent a member there.
+// SeedIsMember records that the member with that name has the address at, which belongs to the seed
+// arg. If another node is recorded there, it is replaced only by a member that has answered this
+// node, because anybody can forge a member with that address.
 func (h *Search) SeedIsMember(arg string, at netip.AddrPort, name string) {
 	s := h.seedOf(arg)
 	m := h.table.Named(name)
@@ -139,14 +147,15 @@ func (h *Search) SeedIsMember(arg string, at netip.AddrPort, name string) {
 	}
 }
 
-// SeedRefused ends the search at a seed, because a MergeDelegate has refused the join.
+// SeedRefused stops the retries of a seed, because a MergeDelegate has refused the join.
 func (h *Search) SeedRefused(arg string) {
 	if s := h.seedOf(arg); s != nil {
 		s.since = time.Time{}
 	}
 }
 
-// setSeedNode makes a node the resident at an address of s. If there is no room, it takes the place of the oldest that is gone.
+// setSeedNode records name as the node at an address of s. If s has maxSeedNodes already, the new
+// node replaces the oldest one that is gone, if there is one.
 func (h *Search) setSeedNode(s *seed, at netip.AddrPort, name string) {
 	m := h.table.Named(name)
 	r := seedNode{at: at, name: name, advertised: m != nil && m.Addr() == at}
@@ -162,7 +171,7 @@ func (h *Search) isDeserted(s seed) bool {
 	return !slices.ContainsFunc(s.nodes, func(r seedNode) bool { return !h.isAway(r) })
 }
 
-// dropPlan cancels the next attempt at s. If PlanSeeds plans another, it takes the first pause.
+// dropPlan cancels the next attempt at s, and resets its backoff.
 func (s *seed) dropPlan() { s.due, s.delay = time.Time{}, 0 }
 
 // isPlanned reports whether s waits for an attempt.
@@ -188,8 +197,8 @@ func (h *Search) isAway(r seedNode) bool {
 	return m == nil || m.Gone()
 }
 
-// seedAnswered notes that a node has answered at the address of a seed. If no member has this
-// address, it is probably that of a balancer. Another member may answer there next time, so
+// seedAnswered records that a node has answered at the address of a seed. If no member has this
+// address, it is probably that of a load balancer. Another member may answer there next time, so
 // the seed is treated like a host name.
 func (h *Search) seedAnswered(s *seed) {
 	if h.alone() {
@@ -212,7 +221,8 @@ func (h *Search) dropSeed(arg string) {
 	h.seeds = slices.DeleteFunc(h.seeds, func(s seed) bool { return s.Arg == arg })
 }
 
-// ForgetSeedNode ends the search for a member that is gone at the seeds where it was, and reports whether there were any.
+// ForgetSeedNode removes a member that is gone from the seeds at which it was found, so that they
+// are not retried for it. It reports whether there were any.
 func (h *Search) ForgetSeedNode(name string) (found bool) {
 	if !h.isAway(seedNode{name: name}) {
 		return false
@@ -229,7 +239,8 @@ func (h *Search) ForgetSeedNode(name string) (found bool) {
 	return found
 }
 
-// howToTry says whether a seed is worth an attempt now. peek says that it is only a hint.
+// howToTry reports whether to connect to a seed now. peek means that the address may belong to
+// another cluster by now, so the member list there must be checked before it is merged.
 func (h *Search) howToTry(now time.Time, s *seed) (try, peek bool) {
 	searchIsOff := h.leaving || h.p.HealInterval <= 0
 	searchHasEnded := s.since.IsZero() || now.Sub(s.since) > h.p.HealFor
@@ -254,8 +265,9 @@ func (h *Search) mayLeadToMissing(s *seed) bool {
 	return !s.Answered || s.forgot != "" || slices.ContainsFunc(s.nodes, h.isAway)
 }
 
-// PlanSeeds gives each seed that is worth an attempt a time for it. As with lost members, the pauses double, and
-// the longest one grows with the cluster, whose members usually have the same seeds.
+// PlanSeeds schedules the next connection to each seed that needs one. The delays double with each
+// attempt. Their upper limit grows with the cluster size, because all members usually retry the
+// same seeds.
 func (h *Search) PlanSeeds(now time.Time) {
 	var worth []*seed
 	for i := range h.seeds {
@@ -267,7 +279,7 @@ func (h *Search) PlanSeeds(now time.Time) {
 		}
 	}
 
-	gap := h.p.HealInterval / seedSpeedup / healTogether // between the attempts of two members
+	gap := h.p.HealInterval / seedSpeedup / healTogether // mean gap between members' attempts
 	longestSpread := time.Duration(max(0, h.table.Live()-seedCallers)) * gap
 	for _, s := range worth {
 		if s.justLost && s.due.Sub(now) > 2*s.delay+longestSpread { // the cluster has shrunk
@@ -284,9 +296,13 @@ func (h *Search) PlanSeeds(now time.Time) {
 	}
 }
 
-// longestSeedDelay grows with the number of seeds to try that are not older than s. After joinTime it also grows with
-// the age of s, until all seeds together get about one attempt in longestDelay. A single seed does not fade.
-// But s keeps a share of the attempts in proportion to how long it has served.
+// longestSeedDelay returns the longest wait between two attempts at the seed s. worth is all seeds
+// that are being retried.
+//
+// Seeds that failed recently are preferred, so the wait grows with the number of seeds that are not
+// older than s. After joinTime it also grows with the age of s, until all seeds together get about
+// one attempt per longestDelay. But a long-lived server is preferred too: s keeps a share of the
+// attempts in proportion to s.served.
 func (h *Search) longestSeedDelay(now time.Time, s *seed, worth []*seed) time.Duration {
 	rank, served := 0, 0.0
 	for _, other := range worth {
@@ -311,7 +327,7 @@ func (h *Search) longestSeedDelay(now time.Time, s *seed, worth []*seed) time.Du
 	return delay
 }
 
-// dueSeed returns the most recent of the seeds that can be tried now, or nil.
+// dueSeed returns the most recently lost of the seeds whose attempt is due, or nil.
 func (h *Search) dueSeed(now time.Time) *seed {
 	next := h.nextSeed()
 	if next == nil || next.due.After(now) {
@@ -325,8 +341,8 @@ func (h *Search) dueSeed(now time.Time) *seed {
 	return next
 }
 
-// nextSeed returns the seed whose attempt is due first. It returns nil if there is none, or if seedsTogether
-// attempts are in progress.
+// nextSeed returns the seed whose attempt is due first. It returns nil if there is none, or if
+// seedsTogether attempts are in progress.
 func (h *Search) nextSeed() (next *seed) {
 	dialing := 0
 	for i := range h.seeds {
@@ -342,7 +358,7 @@ func (h *Search) nextSeed() (next *seed) {
 	return next
 }
 
-// TrySeeds returns the attempts that are due. Each must end with SeedTried.
+// TrySeeds returns the connections to seeds that are due. Call SeedTried when each has ended.
 func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 	for s := h.dueSeed(now); s != nil; s = h.dueSeed(now) {
 		s.due, s.justLost = time.Time{}, false
@@ -358,12 +374,13 @@ func (h *Search) TrySeeds(now time.Time) (dials []swim.Dial) {
 	return dials
 }
 
-// SeedTried handles the end of an attempt. ok says that another node has answered, or that
-// the seed stands for members only. Such a member may be invented, so it must have answered too.
+// SeedTried handles the end of an attempt to reach a seed. ok means that another node has answered,
+// or that all addresses of the seed belong to members. Such a member may be forged, so the seed is
+// marked as answered only if the member has answered this node.
 func (h *Search) SeedTried(now time.Time, arg string, ok bool) {
 	if s := h.seedOf(arg); s != nil {
 		s.dialing = false
-		s.postponed = !ok && !s.due.IsZero() // only PostponeSeed plans during an attempt
+		s.postponed = !ok && !s.due.IsZero() // only PostponeSeed sets due during an attempt
 		if s.postponed {
 			return
 		}
@@ -379,8 +396,9 @@ func (h *Search) SeedTried(now time.Time, arg string, ok bool) {
 	h.PlanSeeds(now)
 }
 
-// MemberGone begins the search at the seeds where m was. m counts as the resident of its address if it has
-// ever answered this node. If m was the last other member, this node tries all seeds soon.
+// MemberGone starts the retries of the seeds at which m was found. If m has ever answered this
+// node, that includes the seeds with its address. If m was the last other member, this node tries
+// all seeds soon.
 func (h *Search) MemberGone(now time.Time, m *table.Member) {
 	h.RecordLeaver(now, m)
 	at := m.Addr()
@@ -398,7 +416,7 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 			s.justLost = true
 			s.fullSize = h.established(now) + 1
 		} else if h.table.Live()+1 >= s.fullSize {
-			s.fullSize = 0 // the loss of m does not undo the replacement
+			s.fullSize = 0 // the lost seed node was replaced, and the loss of m does not undo that
 		}
 		mayLeadToOthers := alone && !s.Addr.IsValid() // a host name or a balancer
 		if s.Answered && (went || mayLeadToOthers) {
@@ -411,9 +429,11 @@ func (h *Search) MemberGone(now time.Time, m *table.Member) {
 	h.PlanSeeds(now)
 }
 
-// expediteSeed makes the pauses of s short again. It leaves a first pause alone, or frequent calls would put the attempt off.
+// expediteSeed resets the backoff of s, so that it is retried soon. An attempt that already has the
+// shortest delay is kept, because frequent calls would otherwise postpone it again and again.
 func (h *Search) expediteSeed(s *seed) {
-	if s.justLost && s.forgot != "" { // now this node has a reason of its own
+	// The seed has forgotten this node, so do not wait for the attempts of other members.
+	if s.justLost && s.forgot != "" {
 		s.dropPlan()
 		s.justLost = false
 	}

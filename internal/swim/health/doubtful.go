@@ -6,58 +6,65 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// A node that doubts its own judgement withholds most accusations. It doubts when
-// its probes fail one after the other, whichever member it probes. An answered probe ends
-// this doubt. It also doubts when the members that it accuses refute one after the other.
-// The death of one of them ends this doubt. Other members' accusations count as always.
+// A node with a bad network that still receives some messages would suspect one healthy member
+// after another. To prevent that, it becomes Doubtful: it distrusts its own probes, and rate-limits
+// its suspect messages. There are two causes: consecutive probes fail, whatever their target (an
+// ack clears this), or consecutive suspects of this node refute (the death of one clears this).
+// Suspect messages from other members are handled as usual.
 //
-//	probes     ✓✗✗✗✗✗✗✗✗✗✗✗✗✗✗✗✗…
-//	accused      !!!!!!       !       !      one in rateLimitIntervals intervals, for maxDoubtfulTime
+//	probes       ✓✗✗✗✗✗✗✗✗✗✗✗✗✗✗✗✗…
+//	suspicions     !!!!!!       !       !      one per rateLimitIntervals, for maxDoubtfulTime
 //
-// A mass failure alone is no reason to doubt. When a fifth of a cluster crashes, four of
-// five probes still succeed. In one half of a partition it is one of two.
+// A mass failure alone does not make a node Doubtful. When a fifth of a cluster crashes, four of
+// five probes still succeed, and in one half of a partition one of two does.
 const (
-	// This node doubts after doubtfulAfterFailures failed probes in a row, or after
-	// doubtfulAfterRefutations refuted accusations in a row, the last one within refutationWindow.
+	// A node starts to distrust its own probes after doubtfulAfterFailures of them fail in a row.
+	// It also does after doubtfulAfterRefutations members in a row refute its suspicions, the last
+	// within refutationWindow.
 	doubtfulAfterFailures    = 7
 	doubtfulAfterRefutations = 3
 	refutationWindow         = time.Minute
 
-	// In doubt it accuses one member in rateLimitIntervals probe intervals. After maxDoubtfulTime it
-	// accuses as usual, because the other members may really be gone.
+	// A node that distrusts its own probes suspects only one member per rateLimitIntervals probe
+	// intervals. That ends after maxDoubtfulTime, because the other members may really be gone.
 	rateLimitIntervals = 8
 	maxDoubtfulTime    = time.Minute
 )
 
-// outcomes counts the failed probes and the refuted accusations of this node.
+// outcomes tracks failed probes and refuted suspicions, to decide whether this node should distrust
+// its own probes.
 type outcomes struct {
-	failed        int // probes that failed since the last one that was answered
-	refutations   int // accusations refuted since one of them ended with a death
+	failed        int // probes that have failed since the last ack
+	refutations   int // this node's suspicions that were refuted in a row
 	lastRefuted   time.Time
-	lastRefuter   any       // only compared
-	anyRefuted    time.Time // when a suspect last refuted the accusation of any member
-	doubtfulSince time.Time // when the doubt began, or zero
-	lastAllowed   time.Time // when this node last accused a member in spite of the doubt
+	lastRefuter   any       // the member that refuted last; used only for equality
+	anyRefuted    time.Time // when a suspicion was last refuted, no matter who had raised it
+	doubtfulSince time.Time // since when this node distrusts its probes, or zero
+	lastAllowed   time.Time // when AllowSuspicion last returned true
 }
 
-// thresholdReached reports whether there is a reason to doubt.
+// thresholdReached reports whether enough probes have failed, or enough suspicions were refuted,
+// for this node to distrust its own probes.
 func (d *outcomes) thresholdReached(now time.Time) bool {
 	oftenRefuted := d.refutations >= doubtfulAfterRefutations && now.Sub(d.lastRefuted) < refutationWindow
 	return d.failed >= doubtfulAfterFailures || oftenRefuted
 }
 
-// ProbeFailed counts a probe without any answer, and ProbeAnswered one with an answer.
+// ProbeFailed counts a probe without any ack. ProbeAnswered resets that count, and the count of
+// process pauses.
 func (h *Health) ProbeFailed()   { h.outcomes.failed++ }
 func (h *Health) ProbeAnswered() { h.outcomes.failed, h.overload.pauses = 0, 0 }
 
-// Failures returns how many probes have failed since the last one that was answered.
+// Failures returns how many probes have failed since the last ack.
 func (h *Health) Failures() int { return h.outcomes.failed }
 
-// UpdateDoubtful follows a failed probe, and reports whether this node is in doubt. begins says that it was not before.
+// UpdateDoubtful is called after a failed probe. It reports whether this node distrusts its own
+// probes. If so, the caller must ask AllowSuspicion before it suspects the target. begins is true
+// if the distrust has just begun.
 func (h *Health) UpdateDoubtful(now time.Time) (doubtful, begins bool) {
 	d := &h.outcomes
 	if !h.p.Has(swim.MechDoubt) || h.Isolated() {
-		return false, false // a node that was deaf for isolationTimeout has waited long enough
+		return false, false // the isolation timeout already delays suspicions long enough
 	}
 	if !d.thresholdReached(now) {
 		d.doubtfulSince = time.Time{}
@@ -70,7 +77,8 @@ func (h *Health) UpdateDoubtful(now time.Time) (doubtful, begins bool) {
 	return true, begins
 }
 
-// AllowSuspicion reports whether this node may accuse a member in spite of its doubt, and counts that accusation.
+// AllowSuspicion reports whether a node that distrusts its own probes may send a suspect message
+// now. If so, it counts the message against the rate limit.
 func (h *Health) AllowSuspicion(now time.Time) bool {
 	d := &h.outcomes
 	may := now.Sub(d.doubtfulSince) > maxDoubtfulTime || now.Sub(d.lastAllowed) >= rateLimitIntervals*h.p.ProbeInterval
@@ -80,21 +88,22 @@ func (h *Health) AllowSuspicion(now time.Time) bool {
 	return may
 }
 
-// OwnSuspicionUpheld notes that a member has died after this node's accusation.
+// OwnSuspicionUpheld records the death of a member that this node was the first to suspect.
 func (h *Health) OwnSuspicionUpheld() { h.outcomes.refutations, h.outcomes.lastRefuter = 0, nil }
 
-// OwnSuspicionRefuted notes that a member has refuted this node's accusation.
+// OwnSuspicionRefuted records a refutation by a member that this node was the first to suspect.
 func (h *Health) OwnSuspicionRefuted(now time.Time, member any) {
-	if d := &h.outcomes; member != d.lastRefuter { // a member that refutes twice in a row is probably at fault itself
+	// Count a member only once in a row: if it refutes twice, it is probably at fault itself.
+	if d := &h.outcomes; member != d.lastRefuter {
 		d.refutations++
 		d.lastRefuted, d.lastRefuter = now, member
 	}
 }
 
-// AnySuspicionRefuted notes that a suspect has refuted the accusation of any member.
+// AnySuspicionRefuted records that a suspect has refuted, whichever member had suspected it.
 func (h *Health) AnySuspicionRefuted(now time.Time) { h.outcomes.anyRefuted = now }
 
-// Doubtful reports whether this node keeps accusations to itself.
+// Doubtful reports whether this node distrusts its own probes and rate-limits its suspect messages.
 func (h *Health) Doubtful(now time.Time) bool {
 	if !h.p.Has(swim.MechDoubt) || !h.outcomes.thresholdReached(now) {
 		return false
@@ -102,9 +111,9 @@ func (h *Health) Doubtful(now time.Time) bool {
 	return !h.outcomes.doubtfulSince.IsZero() && now.Sub(h.outcomes.doubtfulSince) <= maxDoubtfulTime
 }
 
-// RecentRefutation reports whether a suspect has refuted in the last recentRefutationIntervals intervals. Then a
-// suspicion points to loss, not to a crash. Extra probes would fail too, and each failure would
-// make all members start more of them.
+// RecentRefutation reports whether any suspect has refuted in the last 30 probe intervals. A new
+// suspicion then points to packet loss, not to a crash. Extra probes would fail too, and each
+// failure would make all members start more of them.
 func (h *Health) RecentRefutation(now time.Time) bool {
 	return now.Sub(h.outcomes.anyRefuted) < recentRefutationIntervals*h.p.ProbeInterval
 }

@@ -1,51 +1,68 @@
-// Package health decides how far a node can trust what it observes. A probe that fails may be the prober's fault,
-// and the table has the signs of that. The core reports what happens, and asks before it accuses a member or declares it dead.
+// Package health tracks a node's local health: the signs that a failed probe is the prober's fault
+// and not the target's. Package core reports events to it, and consults it before it suspects a
+// member or declares one dead.
 //
-// Times are for the LAN settings. The shortest and the longest timeout are those of a suspicion: 4
-// and 24 s among 10 members, 12 and 72 s among 1,000. A final probe is the ping before a member is
-// declared dead, and a crash check follows a broken crash-detection connection. A node
-// recovers with three acks in a row that take at most 333 ms, without a pause between them. After
-// an overload that takes 12 s at most. A probe of a failed member adds 6 s, or its whole time if
-// nobody suspects that member yet.
+// The clearest sign is isolation. A node whose own network has failed sees every probe fail, just
+// as if all other members had crashed. Plain SWIM would declare them all dead. So a node that
+// receives nothing at all first assumes that the fault is its own, and declares nobody dead until a
+// timeout expires. isolation.go has the rules.
 //
-//	condition      what begins it               what it changes                        what ends it at the latest
+// The list below gives each condition's cause, its effects, and the latest point at which they end.
+// Times are for the LAN settings, and these terms are used:
+//   - The shortest and the longest timeout are those of a suspicion: 4 and 24 s with 10 members, 12
+//     and 72 s with 1,000.
+//   - A final probe is the last ping before a member is declared dead.
+//   - A crash check pings a member whose crash-detection connection has broken.
+//   - A pause is a time in which this process did not run.
+//   - Recovery takes three acks in a row within 333 ms each, with no pause between them. After an
+//     overload that takes at most 12 s. A probe of a failed member adds 6 s, or its whole duration
+//     if nobody suspects that member yet.
 //
-//	Score > 0      A missing nack, a pause,     A probe lasts score+1 intervals.       Seven answered probes.
-//	(health.go)    or being accused.            Floods of broadcasts travel slower.
+// Score > 0 (health.go): a nack was missing, the process paused, or the node was suspected.
+//   - A probe lasts score+1 intervals, and floods of broadcasts spread more slowly, for at most
+//     seven answered probes.
 //
-//	Grace          A timer runs over 50 ms      Probes and crash checks wait longer.   The wait ends after 2 s. Without the
-//	(overload.go)      late.                        The node asks nobody for a verdict.    verdict, the suspicion runs out.
+// Grace (overload.go): a timer fires over 50 ms late.
+//   - Probes and crash checks wait up to 2 s longer.
+//   - The node does not ask peers for an overdue dead message. The suspicion still times out.
 //
-//	IsPause        A timer runs over 500 ms     Probes begin anew.                     Eight pauses without an answer.
-//	(overload.go)      late.                        Crash checks begin anew, then need     The end of the suspicion; without
-//	                                            a refused connection.                  one, the second pause.
-//	                                            Suspicions end later.                  Two shortest timeouts in all.
-//	                                            Leave messages take effect later.      Two pauses.
+// IsPause (overload.go): a timer fires over 500 ms late.
+//   - Probes restart, for at most eight pauses without an ack.
+//   - Crash checks restart and then need a refused connection, until the suspicion ends or, without
+//     a suspicion, until the second pause.
+//   - Suspicions are extended, by at most two shortest timeouts in total.
+//   - Leave messages take effect later, for at most two pauses.
 //
-//	Overloaded     Acks or pauses take over     No extra probes or push/pulls.         Recovery.
-//	(overload.go)      333 ms.                      Nobody is hidden for packet loss.
+// Overloaded (overload.go): acks or pauses take over 333 ms.
+//   - No extra probes or push/pulls, and no member is hidden for packet loss, until recovery.
 //
-//	BackOff > 0    Acks or pauses take over     Probes are further apart. Probes       Recovery. Long final probes then
-//	(overload.go)      667 ms.                      and final probes wait up to 16 s.      begin anew.
+// BackOff > 0 (overload.go): acks or pauses take over 667 ms.
+//   - Probes are further apart, and probes and final probes wait up to 16 s, until recovery. Long
+//     final probes then restart.
 //
-//	Starved        A pause. Or Overloaded,      A suspect stays listed, unless its     Recovery, or the longest timeout and
-//	(overload.go)      with acks of 2 s, a score    port refuses connections.              one final probe.
-//	               above 3, or fewer than       Gossip waits for further updates.      Recovery, or 9 s.
-//	               ten probes so far.           Crash-detection connections wait.      Recovery, or 6 s.
-//	                                            If Overloaded, two of three probes     Recovery.
-//	                                            are skipped. Non-members are ignored.
+// CPUStarved (overload.go): after a pause; or Overloaded with acks of 2 s, a score above 3, or
+// fewer than ten probes so far. Recovery ends all of these effects:
+//   - A suspect is not declared dead unless its port refuses connections, for at most the longest
+//     timeout plus one final probe.
+//   - Gossip waits up to 9 s to batch updates.
+//   - New crash-detection connections wait up to 6 s.
+//   - Non-members are ignored. If the node is Overloaded, it skips two of three probes.
 //
-//	Deaf           A probe fails, and nothing   The node accuses nobody, declares      Any message. Or 6 s for each member,
-//	(deaf.go)      has arrived meanwhile.       nobody dead, and refutes in advance.   but at most 10 minutes; 4 s among three.
+// Isolated (isolation.go): a probe fails, and no message has arrived since it started.
+//   - The node suspects nobody, declares nobody dead, and refutes preemptively, until any message
+//     arrives or the isolation timeout expires: 6 s per member, at most 10 minutes, and 4 s in a
+//     cluster of three.
 //
-//	ProbesKeepFailing   No probe is answered for     Two of three probes are skipped. The   An answered probe, or the same time
-//	(deaf.go)      two shortest timeouts.       others have one indirect ping.         as for Deaf.
+// ProbesKeepFailing (isolation.go): no probe gets an ack for two shortest timeouts.
+//   - Two of three probes are skipped, and the others use one indirect ping, until an ack arrives
+//     or the isolation timeout expires.
 //
-//	Doubtful       Seven failed probes or       The node accuses one member in 8 s.    A minute.
-//	(doubt.go)     three refutations in a row.
+// Doubtful (doubtful.go): seven probes fail in a row, or three own suspicions are refuted in a row.
+//   - The node suspects only one member per 8 s, for at most a minute.
 //
-//	Unsettled      Any suspect refutes.         No extra probes, more pings in each    30 s without a refutation.
-//	(doubt.go)                                  probe, and slower gossip.
+// RecentRefutation (doubtful.go): any suspect refutes.
+//   - No extra probes, more pings per probe, and slower gossip, until 30 s pass without a
+//     refutation.
 package health
 
 import (
@@ -67,15 +84,16 @@ type Health struct {
 	overload overload
 }
 
-// New returns the health of a node that has observed nothing yet.
+// New returns a Health with score 0. It keeps p and members, and reads their current values.
 func New(p *swim.Params, members *table.Summary) Health { return Health{p: p, table: members} }
 
-// Score returns this node's local health (Lifeguard, section IV-A: LHA-Probe). 0 is healthy. The score
-// rises when something goes wrong that may be this node's fault. A higher score gives
-// other members more time to answer.
+// Score returns this node's local health (Lifeguard, section IV-A: LHA-Probe). 0 is healthy. The
+// score rises when something goes wrong that may be this node's fault. A higher score gives other
+// members more time to answer.
 func (h *Health) Score() int { return h.score }
 
-// Adjust adds delta to the score, which stays below Params.AwarenessMax, and reports whether the score has changed.
+// Adjust adds delta to the score, clamps the result to [0, Params.AwarenessMax), and reports
+// whether the score has changed.
 func (h *Health) Adjust(delta int) (changed bool) {
 	before := h.score
 	if h.p.Has(swim.MechAwareness) {
@@ -87,10 +105,10 @@ func (h *Health) Adjust(delta int) (changed bool) {
 	return h.score != before
 }
 
-// Scale multiplies d by score+1.
+// Scale multiplies the timeout d by score+1.
 func (h *Health) Scale(d time.Duration) time.Duration { return d * time.Duration(h.score+1) }
 
-// Check adds the invariants that do not hold.
+// Check adds a violation to broken if the score is out of range.
 func (h *Health) Check(broken *swim.Violations) {
 	if h.score < 0 || h.score >= max(1, h.p.AwarenessMax) {
 		broken.Add("health score %d", h.score)

@@ -6,52 +6,65 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// A node that receives nothing from any member is deaf. The others may be gone, or the
-// fault may be its own: its process is blocked, or its network has failed. It cannot tell
-// which, so for a while it decides nothing about single members. Then it believes that all
-// are gone, and declares each one dead whose next probe fails.
+// This file keeps a node whose own network has failed from declaring the whole cluster dead.
 //
-//	last answer to a probe                                            the others are gone
-//	├────────────── accuses nobody, declares nobody dead ──────────────┤
-//	                           isolationRounds rounds of probes
+// When one member crashes, the prober still receives messages: the peers that it asks for indirect
+// pings answer with nacks. If a probe fails and nothing at all has arrived since it started, the
+// node is isolated. Either all others are gone, or the fault is local: the process is blocked, or
+// its network has failed. The node cannot tell which, and a failed probe says nothing about its
+// target. So while WithinIsolationTimeout is true, package core suspects nobody after a failed
+// probe, and lets no suspicion or crash check end in a death. Any message ends the isolation.
 //
-// Only an answer to a probe starts that time anew. A stray packet does not, or the last
+// The wait has a limit, because the others may really be gone. After the isolation timeout, the
+// node suspects each member whose next probe fails, and counts that suspicion from the start of the
+// isolation. So the member is soon declared dead.
+//
+//	last ack                                          the others are assumed gone
+//	├────────────── suspects nobody, declares nobody dead ──────────────┤
+//	                    isolationRounds rounds of probes
+//
+// Only an ack to a probe or to a TCP ping restarts the timeout. If any stray packet did, the last
 // member of a cluster might never notice that it is alone.
 
 const (
-	// isolationRounds is how many rounds of probes a deaf node waits before it believes that the
-	// others are gone. A round has one ProbeInterval for each member.
+	// A node that receives nothing waits before it declares the others dead. isolationRounds is
+	// that wait, in ProbeIntervals per alive or suspect member.
 	isolationRounds = 6
 
-	// maxIsolationTimeout is the longest such wait.
+	// maxIsolationTimeout is the longest that a node which receives nothing waits before it
+	// declares the others dead.
 	maxIsolationTimeout = 10 * time.Minute
 )
 
-// reception is what this node knows about its own reception.
+// reception records when this node last received something, to detect isolation.
 type reception struct {
-	lastReceived  time.Time // when the last message arrived, from any node
-	lastAnswer    time.Time // when a member last answered a ping of this node; pauses not counted
-	lastStream    time.Time // when it last did so over a stream
-	isolatedSince time.Time // start of the first probe that found this node deaf, or zero
+	lastReceived  time.Time // the last message from any node
+	lastAnswer    time.Time // the last ack to this node's pings, moved forward by process pauses
+	lastStream    time.Time // the last ack over TCP
+	isolatedSince time.Time // start of the first probe that detected the isolation, or zero
 }
 
-// Isolated reports whether a probe has found this node deaf, and no message has arrived since.
+// Isolated reports whether a probe has failed without any message arriving meanwhile, and no
+// message has arrived since.
 func (h *Health) Isolated() bool { return !h.isolatedSince.IsZero() }
 
-// RecentlyIsolated reports whether this node is deaf, or its score is as high as two probes of a deaf node make it.
+// RecentlyIsolated reports whether this node is cut off from all members, or probably just was. The
+// sign of the latter is a high health score: at least what two probes without any ack or nack add.
 func (h *Health) RecentlyIsolated() bool {
 	return h.Isolated() || h.score >= max(1, 2*h.p.IndirectChecks)
 }
 
-// LastMessageWasStreamAck reports whether the last message was an ack over a stream.
+// LastMessageWasStreamAck reports whether the last message received was an ack over TCP, which
+// suggests that UDP is blocked.
 func (h *Health) LastMessageWasStreamAck() bool {
 	return !h.lastStream.IsZero() && h.lastStream.Equal(h.lastReceived)
 }
 
-// IsolatedSince returns the start of the first probe that has found this node deaf, or zero.
+// IsolatedSince returns since when this node has been cut off from all members, or zero. That is
+// the start of the first probe during which nothing arrived.
 func (h *Health) IsolatedSince() time.Time { return h.isolatedSince }
 
-// Silence returns for how long no message has arrived, or zero before the first one.
+// Silence returns the time since the last message arrived, or zero before the first message.
 func (h *Health) Silence(now time.Time) time.Duration {
 	if h.lastReceived.IsZero() {
 		return 0
@@ -59,7 +72,7 @@ func (h *Health) Silence(now time.Time) time.Duration {
 	return now.Sub(h.lastReceived)
 }
 
-// FailingFor returns for how long no probe has been answered, or zero if none has failed since.
+// FailingFor returns the time since the last ack, or zero if no probe has failed since that ack.
 func (h *Health) FailingFor(now time.Time) time.Duration {
 	if h.outcomes.failed == 0 {
 		return 0
@@ -67,7 +80,8 @@ func (h *Health) FailingFor(now time.Time) time.Duration {
 	return now.Sub(h.lastAnswer)
 }
 
-// Received notes that a message has arrived. If this node was deaf, lost says for how long.
+// Received records the arrival of any message, which shows that this node is not cut off. If it was
+// until now, Received returns for how long.
 func (h *Health) Received(now time.Time) (isolatedFor time.Duration, wasIsolated bool) {
 	h.lastReceived = now
 	wasIsolated = h.Isolated()
@@ -78,20 +92,22 @@ func (h *Health) Received(now time.Time) (isolatedFor time.Duration, wasIsolated
 	return isolatedFor, wasIsolated
 }
 
-// Answered notes that a member has answered a probe. Silence counts from here.
+// Answered records an ack to a probe. The wait before a cut-off node declares the others dead
+// counts from the last such ack.
 func (h *Health) Answered(now time.Time) { h.lastAnswer = now }
 
-// AnsweredOverStream notes that a member has answered a ping over a stream.
+// AnsweredOverStream is like Answered, for an ack to a TCP ping.
 func (h *Health) AnsweredOverStream(now time.Time) { h.lastStream, h.lastAnswer = now, now }
 
-// DetectIsolation follows the failure of a probe that began at sent, and has asked helpers. It reports whether this node is
-// deaf: since then no node has sent anything, not even a nack. begins says that it was not deaf before.
+// DetectIsolation is called when a probe that started at sent has failed despite indirect pings. It
+// reports whether this node is isolated: no message has arrived since sent, not even a nack. begins
+// is true if the node was not isolated before.
 func (h *Health) DetectIsolation(now, sent time.Time) (isolated, begins bool) {
 	if !h.p.Has(swim.MechDeafness) || h.lastReceived.After(sent) {
 		return false, false
 	}
 	if now.Sub(h.lastStream) <= h.shortestSuspicion() {
-		return false, false // packets do not get through, but the others answer over streams
+		return false, false // UDP does not get through, but members still answer over TCP
 	}
 	begins = !h.Isolated()
 	if begins {
@@ -102,19 +118,21 @@ func (h *Health) DetectIsolation(now, sent time.Time) (isolated, begins bool) {
 
 func (h *Health) shortestSuspicion() time.Duration { return h.p.ShortestSuspicion(h.table.Len()) }
 
-// WithinIsolationTimeout reports whether this node is deaf and still waits. Meanwhile it must not accuse others or
-// declare them dead.
+// WithinIsolationTimeout reports whether this node receives nothing, and still assumes that its own
+// network is at fault. Meanwhile it must not suspect members or declare them dead.
 func (h *Health) WithinIsolationTimeout(now time.Time) bool {
 	return h.Isolated() && now.Sub(h.lastAnswer) <= h.isolationTimeout()
 }
 
-// IsolationTimedOut reports whether this node has received nothing for so long that it believes all others gone.
+// IsolationTimedOut reports whether this node has received nothing for so long that it assumes all
+// other members are gone.
 func (h *Health) IsolationTimedOut(now time.Time) bool {
 	return h.Isolated() && !h.WithinIsolationTimeout(now)
 }
 
-// ProbesKeepFailing reports whether no probe has been answered for so long that more pings would not help, and
-// this node does not believe yet that the others are gone. Other messages may still arrive, so the node need not be deaf.
+// ProbesKeepFailing reports whether probes have gone without an ack for so long that more pings
+// would not help. That is from twice the minimum suspicion timeout until isolationTimeout. Other
+// messages may still be arriving.
 func (h *Health) ProbesKeepFailing(now time.Time) bool {
 	if h.outcomes.failed == 0 || !h.p.Has(swim.MechDeafness) {
 		return false
@@ -123,9 +141,9 @@ func (h *Health) ProbesKeepFailing(now time.Time) bool {
 	return PreemptiveRefuteTimeouts*h.shortestSuspicion() < silent && silent <= h.isolationTimeout()
 }
 
-// isolationTimeout returns how long a deaf node waits, from the last answer on, before it believes
-// that the others are gone. In a cluster that is too small for confirmations, that is as
-// long as a suspicion.
+// isolationTimeout returns how long after the last ack a node that receives nothing assumes that
+// the others are gone. If the cluster is too small to confirm suspicions, it equals the suspicion
+// timeout.
 func (h *Health) isolationTimeout() time.Duration {
 	shortest := h.shortestSuspicion()
 	if !h.p.CanConfirm(h.table.Live()) {
@@ -134,8 +152,9 @@ func (h *Health) isolationTimeout() time.Duration {
 	return min(max(shortest, isolationRounds*time.Duration(h.table.Live())*h.p.ProbeInterval), maxIsolationTimeout)
 }
 
-// ProbeTime returns how long a probe may take. A deaf node has the worst health, but its probes must
-// not outlast the time after which it believes that the others are gone.
+// ProbeTime returns how long a probe may take: one probe interval, plus one per point of the health
+// score. A node that receives nothing soon has the worst score. Its probes are cut short, so that
+// they end at most one interval after isolationTimeout.
 func (h *Health) ProbeTime(now time.Time) time.Duration {
 	d := h.Scale(h.p.ProbeInterval)
 	if h.Isolated() {
@@ -144,9 +163,12 @@ func (h *Health) ProbeTime(now time.Time) time.Duration {
 	return d
 }
 
-// PreemptiveRefuteDue reports whether this node is deaf, and should refute the accusations that it cannot hear. announced is when
-// it last gossiped about itself. All members pass each refutation on, so there are only two
-// in the time of the shortest suspicion, and one at the end.
+// PreemptiveRefuteDue reports whether a node that receives nothing should gossip now that it is
+// alive. It would not hear of a suspicion, but its own packets may still arrive. announced is when
+// it last did so.
+//
+// All members forward each such message, so the node sends only two per minimum suspicion timeout.
+// It sends a last one when PreemptiveRefuteTimeouts of these timeouts have passed.
 func (h *Health) PreemptiveRefuteDue(now, announced time.Time) bool {
 	if !h.Isolated() || !h.p.Has(swim.MechCallOut) || now.Sub(announced) < h.p.ProbeInterval {
 		return false
@@ -154,11 +176,11 @@ func (h *Health) PreemptiveRefuteDue(now, announced time.Time) bool {
 	shortest := h.shortestSuspicion()
 	left := PreemptiveRefuteTimeouts*shortest - now.Sub(h.isolatedSince)
 	if now.Sub(h.lastAnswer) > (PreemptiveRefuteTimeouts+1)*shortest {
-		return false // a stray packet has made the deafness begin anew
+		return false // still the same outage: a stray packet has only reset isolatedSince
 	}
 	return left >= 0 && (left <= h.p.ProbeInterval || now.Sub(announced) >= shortest/2)
 }
 
-// PreemptiveRefuteTimeouts is for how many shortest suspicion timeouts a deaf node calls out. A node that is
-// deaf for longer is declared dead, like one that sends nothing.
+// PreemptiveRefuteTimeouts is how long a node that receives nothing keeps gossiping that it is
+// alive, in minimum suspicion timeouts. After that the others declare it dead.
 const PreemptiveRefuteTimeouts = 2

@@ -7,63 +7,68 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// When the members of a host lack processor time, or a link is full, all acks come late. A late probe costs
-// seven times the packets of another one, and a stream, and a failed one causes gossip. That would make the next
-// acks later still, and the overload would never end. So probes follow the pace of the acks:
+// When a host is short of CPU time or a link is saturated, all acks arrive late. A late ack makes a
+// probe cost seven times the packets plus a TCP connection, and a failed probe causes gossip. That
+// would delay the next acks further, and the overload would never end. So probing adapts to the
+// lag, an estimate of recent round-trip times:
 //
-//   - An ack is not late before one and a half times the recent round trips: the patience.
-//   - A round starts no probe while that of the last round waits for an ack which is not late yet.
-//   - If the patience exceeds ProbeInterval, the node backs off: probes are further apart, and helpers and
-//     looks get more time.
-//   - Three timely acks in a row end all of that: see ObserveAck.
+//   - An ack is not late before 1.5 times the lag (LagTimeout).
+//   - No regular probe starts while the previous one waits for an ack that is not late yet.
+//   - If LagTimeout exceeds ProbeInterval, the node backs off: probes are further apart, and
+//     indirect pings and final probes get more time.
+//   - Three timely acks in a row end all of this.
 //
-//	rounds   │     │     │     │     │     │
-//	probes   ├──────ack  ├─────────ack     ├─ack
+//	intervals   │     │     │     │     │     │
+//	probes      ├──────ack  ├─────────ack     ├─ack
 //
-// So an overloaded node sends less than an idle one. The smoothed round trips are of no use here: that of one
-// member is minutes old in a large cluster, and that of all members follows too slowly.
+// So an overloaded node sends less than an idle one. The smoothed RTTs cannot replace the lag: a
+// member's RTT is minutes old in a large cluster, and the RTT over all members reacts too slowly.
 
-// overload is what the last probes have shown about the speed of acks.
+// overload holds the recent ack delays and process pauses, from which an overload is detected.
 type overload struct {
-	lag        time.Duration // the recent round trips: see ObserveLag
-	maxBackOff time.Duration // the highest BackOff so far; for the checks of simulations
+	lag        time.Duration // estimate of recent round-trip times, updated by ObserveLag
+	maxBackOff time.Duration // the highest BackOff so far; for invariant checks in simulations
 
-	samples uint8 // calls of ObserveLag, firstSamples at most
-	paused  bool  // this process has paused, and has not recovered yet: see Starved
+	samples uint8 // how many samples lag is based on, capped at firstSamples
+	paused  bool  // this process has paused and has not recovered yet
 
-	// The round trips of the last direct acks, the newest first. acks says how many came after the last pause.
+	// recent holds the round-trip times of the last direct acks, newest first. acks counts how many
+	// of them arrived since this process last paused.
 	recent [recoveryAcks]time.Duration
 	acks   uint8
 
-	pauses    uint8     // since the last answer to a probe, however late: see ProbeRestartsExhausted
-	backedOff bool      // see TakeRecovery
-	lowered   time.Time // see ObserveNoAck
+	pauses    uint8     // process pauses since the last ack to a probe, however late that was
+	backedOff bool      // BackOff has been above 0 since TakeRecovery last returned true
+	lowered   time.Time // when a probe without an ack last lowered lag
 
-	// The last probes that have ended without any answer, the oldest first. If their acks still come, round
-	// trips take longer than probes last, and nothing else would show that.
+	// unanswered holds the last probes that ended without any reply, oldest first. A late ack to
+	// one of them is the only way to learn that round trips take longer than a whole probe.
 	unanswered [maxLag]sentPing
 }
 
 type sentPing struct {
-	seq  uint32 // 0: none
+	seq  uint32 // 0 marks an empty entry
 	sent time.Time
 }
 
 const (
-	maxLag       = 6  // bounds pace.lag, in ProbeIntervals
-	firstSamples = 10 // probes that a node needs to tell a slow link from a lack of processor time
-	recoveryAcks = 3  // see ObserveAck
-	maxRestarts  = 8  // see ProbeRestartsExhausted
-	skipCycle    = 3  // see SkipsRound
+	maxLag       = 6  // upper limit of the round-trip estimate (lag), in probe intervals
+	firstSamples = 10 // probes that a node needs to tell a slow link from CPU starvation
+	recoveryAcks = 3  // timely acks in a row that end an overload
+	maxRestarts  = 8  // how often process pauses may restart probes without any ack
+	skipCycle    = 3  // a struggling node starts only one probe in this many intervals
 
-	lagFallDivisor = 4 // one sample lowers the lag by this part of it at most: see ObserveLag
-	suspectSlowing = 4 // the lag falls this many times slower while a member is suspect
-	indirectSteps  = 4 // the steps of an ack through a helper: see Grace
+	lagFallDivisor = 4 // one sample lowers the round-trip estimate by at most a quarter
+	suspectSlowing = 4 // the round-trip estimate falls this much slower during a suspicion
+	indirectSteps  = 4 // hops of an indirect ping and its ack
 )
 
-// ObserveLag notes how long an ack has taken, or this process has not run; d is 0 for a probe without an ack. The lag falls by
-// a quarter at most, because a starved process serves some packets at once. While a member is suspect, it falls by a
-// sixteenth, because then the overload may go on for others. It rises in bounded steps, so that one long pause delays few probes.
+// ObserveLag updates the lag, this node's estimate of recent round-trip times. d is a round-trip
+// time, the length of a process pause, or 0 for a probe without an ack.
+//
+// The lag falls by at most a quarter per sample, because a CPU-starved process still handles some
+// packets promptly. While any member is suspect, it falls by at most a sixteenth, because others
+// may still be overloaded. It rises in bounded steps, so that one long pause delays few probes.
 func (h *Health) ObserveLag(d time.Duration) {
 	lag := h.overload.lag
 	fall := lag / lagFallDivisor
@@ -76,11 +81,12 @@ func (h *Health) ObserveLag(d time.Duration) {
 	h.overload.backedOff = h.overload.backedOff || h.BackOff() > 0
 }
 
-// ObserveAck notes the round trip of a direct ack. expected says that its sender usually takes as long. Such an ack does not
-// raise the lag, because one distant member is no overload, and must not delay the probes of the others.
+// ObserveAck records the round-trip time of a direct ack. expected means that the sender usually
+// takes that long. Such an ack does not raise the round-trip estimate, because one distant member
+// must not delay the probes of others.
 //
-// An overload ends with recoveryAcks timely acks in a row, without a pause between them.
-// The gradual fall of ObserveLag alone would take minutes, because a node with a long lag probes rarely.
+// recoveryAcks timely acks in a row, with no process pause between them, end an overload at once.
+// Waiting for the estimate to decay would take minutes, because an overloaded node probes rarely.
 func (h *Health) ObserveAck(rtt time.Duration, expected bool) {
 	p := &h.overload
 	if expected {
@@ -101,7 +107,8 @@ func (h *Health) ObserveAck(rtt time.Duration, expected bool) {
 	}
 }
 
-// TakeRecovery reports, once, that BackOff has fallen to 0.
+// TakeRecovery reports whether an overload that slowed down probing has ended. It returns true once
+// per overload.
 func (h *Health) TakeRecovery() bool {
 	recovered := h.overload.backedOff && h.BackOff() == 0
 	if recovered {
@@ -110,12 +117,13 @@ func (h *Health) TakeRecovery() bool {
 	return recovered
 }
 
-// ProbeRestartsExhausted reports whether probes have begun anew after so many pauses, without any answer, that they must now run
-// to their end. Otherwise a process that keeps pausing would never accuse a silent member.
+// ProbeRestartsExhausted reports whether a pause of this process may no longer restart the running
+// probes, because that has happened too often without any ack. Otherwise a process that keeps
+// pausing would never suspect a silent member.
 func (h *Health) ProbeRestartsExhausted() bool { return h.overload.pauses > maxRestarts }
 
-// ObserveNoAck lowers the lag after a probe without an ack, but only once in each BackOff. Such a probe
-// does not show that an overload has ended, so probing more often must not end the protection sooner.
+// ObserveNoAck lowers the round-trip estimate after a probe without an ack. Such probes do not show
+// that an overload is over, so it does that at most once per BackOff.
 func (h *Health) ObserveNoAck(now time.Time) {
 	if now.Sub(h.overload.lowered) >= h.BackOff() {
 		h.overload.lowered = now
@@ -123,10 +131,10 @@ func (h *Health) ObserveNoAck(now time.Time) {
 	}
 }
 
-// timelyLag returns the longest lag that is no overload.
+// timelyLag returns the highest round-trip estimate at which this node is not Overloaded.
 func (h *Health) timelyLag() time.Duration { return h.p.ProbeTimeout * 2 / 3 }
 
-// LagTimeout returns how long any ack may take at present.
+// LagTimeout returns how long an ack may take before it is late, judging by recent round trips.
 func (h *Health) LagTimeout() time.Duration {
 	if !h.p.Has(swim.MechAdaptiveTimeout) {
 		return 0
@@ -134,22 +142,25 @@ func (h *Health) LagTimeout() time.Duration {
 	return h.overload.lagTimeout()
 }
 
-// lagTimeout returns the recent round trips with a margin of one half.
+// lagTimeout returns the estimate of recent round-trip times plus a margin of 50 %.
 func (p *overload) lagTimeout() time.Duration { return p.lag * 3 / 2 }
 
-// Overloaded reports whether acks come late at present. Then a node begins no push/pull that only saves time.
+// Overloaded reports whether acks currently arrive late: LagTimeout exceeds ProbeTimeout. The node
+// then skips optional work, such as push/pulls that only speed up convergence.
 func (h *Health) Overloaded() bool { return h.LagTimeout() > h.p.ProbeTimeout }
 
-// CPUStarved reports whether this node lacks processor time: it falls behind, or its health has not recovered from a pause.
-// Only answered probes end that state. So a lone node is never starved, and a pause does not count with one other
-// member, which may be gone.
+// CPUStarved reports whether this node seems short of CPU time: its acks are very late, or its
+// health score has not recovered from a process pause. Only acks from peers end this state. So a
+// lone node is never starved, and a process pause is ignored with just one peer, which may be gone.
 func (h *Health) CPUStarved() bool {
 	recoversFromPause := h.table.Live() > 2 && h.score > 0 && h.overload.paused
 	return recoversFromPause || h.fallsBehind()
 }
 
-// fallsBehind reports whether acks come late, and not just because a link is slow: they take two intervals, health is worse
-// than one failed probe can make it, or these are the first probes, when the table may be too small for confirmations.
+// fallsBehind reports whether acks are late in a way that a slow link does not explain. Either
+// round trips exceed two probe intervals, or the health score is higher than one failed probe makes
+// it. During a node's first probes any late acks count, because it may know too few members to
+// confirm suspicions.
 func (h *Health) fallsBehind() bool {
 	if h.table.Live() <= 1 || !h.Overloaded() {
 		return false
@@ -160,36 +171,39 @@ func (h *Health) fallsBehind() bool {
 	return veryLate || poorHealth || firstProbes
 }
 
-// SkipsRound reports whether the round that is due starts no probe. A node probes a third as often while its probes
-// are in vain, or take the processor time that it needs to catch up.
+// SkipsRound reports whether to skip the regular probe that is due at now. A node skips two of
+// three while its probes keep failing, or while they use CPU time that it needs to catch up.
 func (h *Health) SkipsRound(now time.Time) bool {
 	return (h.ProbesKeepFailing(now) || h.fallsBehind()) && now.UnixNano()/int64(h.p.ProbeInterval)%skipCycle != 0
 }
 
-// BackOff returns twice the time by which the patience exceeds ProbeInterval. It is the least ack timeout,
-// and up to LongestProbeGap the least time between two probes.
+// BackOff returns how far probing slows down during an overload, or 0 if it does not. The ack
+// timeout is at least this long. So is the time between two regular probes, up to LongestProbeGap.
 func (h *Health) BackOff() time.Duration { return 2 * max(0, h.LagTimeout()-h.p.ProbeInterval) }
 
-// LongestProbeGap bounds the time for which the probe of one round holds up those of the next rounds, unless an ack may
-// still come. Only probes can show that an overload has ended. The node probes in every second cycle of SkipsRound, and in every cycle after a timely ack.
+// LongestProbeGap returns the longest time between two regular probes during an overload, unless an
+// ack may still arrive. Probing must go on, because only probes can show that the overload is over.
+// It is about 2*skipCycle probe intervals, or half that if the last ack was timely.
 func (h *Health) LongestProbeGap() time.Duration {
 	rounds := time.Duration(2 * skipCycle)
 	if h.overload.acks > 0 && h.overload.recent[0] <= h.timelyLag() {
 		rounds = skipCycle
 	}
-	return rounds*h.p.ProbeInterval - h.p.ProbeInterval/2 // rounds are never exactly an interval apart
+	return rounds*h.p.ProbeInterval - h.p.ProbeInterval/2 // the half allows for timer jitter
 }
 
 // MaxBackOff returns the highest BackOff so far.
 func (h *Health) MaxBackOff() time.Duration { return h.overload.maxBackOff }
 
-// RememberUnacked remembers the first ping of a probe that ends without any answer.
+// RememberUnacked stores the first ping of a probe that ended without any reply, so that
+// ObserveUnmatchedAck can still measure its round trip.
 func (h *Health) RememberUnacked(seq uint32, sent time.Time) {
 	last := &h.overload.unanswered
 	last[copy(last[:], last[1:])] = sentPing{seq, sent}
 }
 
-// ObserveUnmatchedAck handles an ack that nothing waits for.
+// ObserveUnmatchedAck handles an ack for which no ping is waiting. If the ack answers a ping that
+// RememberUnacked has stored, its round-trip time updates the lag.
 func (h *Health) ObserveUnmatchedAck(received time.Time, seq uint32) {
 	for i, ping := range h.overload.unanswered {
 		if ping.seq == seq && seq != 0 {
@@ -199,24 +213,24 @@ func (h *Health) ObserveUnmatchedAck(received time.Time, seq uint32) {
 	}
 }
 
-// A process does not run during a garbage collection, after SIGSTOP, on a suspended
-// machine, or while other processes use all processors. When it runs again, its deadlines
-// have passed, and the answers of other members still wait to be read. So silence during
-// a pause says nothing about the others.
+// A pause is a time in which this process does not run: during garbage collection, after SIGSTOP,
+// on a suspended machine, or while other processes use all CPUs. Afterwards its deadlines have
+// passed, but the acks of other members are still unread. So silence during a pause says nothing
+// about those members.
 
-// A deadline that is handled more than ProbeTimeout late is a pause, if that is longer
-// than pauseFloor. A busy machine delays every process by some milliseconds. Tests set
-// intervals that are shorter than that, and must still notice crashes.
+// pauseFloor is how late a timer may always fire without counting as a pause of this process. A
+// busy machine delays every process by some milliseconds, and tests with a very short ProbeTimeout
+// must still detect crashes.
 const pauseFloor = 50 * time.Millisecond
 
-// IsPause reports whether a deadline that is handled so late shows a pause.
+// IsPause reports whether a timer was so late that this process must have been paused.
 func (h *Health) IsPause(late time.Duration) bool {
 	return h.p.Has(swim.MechPauseCheck) && late > max(h.p.ProbeTimeout, pauseFloor)
 }
 
-// Grace returns how much longer this process waits for an answer if it handles a timer so late. A throttled process is
-// late at each step, although never by a whole pause, and an ack through a helper takes four steps.
-// So the result is four times the delay, and four ProbeTimeouts at most.
+// Grace returns the extra time to wait for an ack, given how late a timer has fired. A
+// CPU-throttled process is a little late at every step, and an indirect ping takes four hops. So
+// the result is four times that delay, at most four ProbeTimeouts.
 func (h *Health) Grace(late time.Duration) time.Duration {
 	if !h.p.Has(swim.MechPauseCheck) || late <= pauseFloor {
 		return 0
@@ -224,11 +238,13 @@ func (h *Health) Grace(late time.Duration) time.Duration {
 	return indirectSteps * min(late, h.p.ProbeTimeout)
 }
 
-// Paused notes that this process has not run for d.
+// Paused records that this process has not run for d.
 func (h *Health) Paused(d time.Duration) {
-	h.lastAnswer = h.lastAnswer.Add(d) // the pause is no silence of the others
+	h.lastAnswer = h.lastAnswer.Add(d) // a pause must not use up the isolation timeout
 	h.ObserveLag(d)
-	h.overload.paused, h.overload.samples = true, firstSamples // the pause explains the lag
+	// fallsBehind is stricter during a node's first probes. End that phase, because the pause
+	// explains the late acks.
+	h.overload.paused, h.overload.samples = true, firstSamples
 	h.overload.acks = 0
 	h.overload.pauses = min(h.overload.pauses+1, maxRestarts+1)
 }

@@ -1,25 +1,29 @@
 package health
 
-// streak is how many answers in a row must agree before the fault counts as this node's, and not as one member's.
+// streak is how many acks in a row must show a fault before the fault is attributed to this node
+// and not to a single peer.
 const streak = 3
 
-// streaks count answers to probes, for the status. No decision of the protocol depends on them.
+// streaks counts the probes that were answered only over TCP, and the acks from peers that do not
+// list this node. Only the status report uses the counts; the protocol does not.
 type streaks struct{ overStream, unknown int8 }
 
-// CountAck counts an ack in a packet. unknown says that its sender does not list this node.
+// CountAck counts an ack over UDP. unknown means that this node is missing from the sender's member
+// list, or hidden there.
 func (h *Health) CountAck(unknown bool) {
-	h.streaks.overStream = max(0, h.streaks.overStream-1) // one packet that gets through does not end heavy loss
+	// Decrement overStream instead of resetting it, because one UDP ack does not end heavy loss.
+	h.streaks.overStream = max(0, h.streaks.overStream-1)
 	h.streaks.unknown = min(streak, h.streaks.unknown+1)
 	if !unknown {
 		h.streaks.unknown = 0
 	}
 }
 
-// CountStreamAck counts a probe that was answered only over a stream.
+// CountStreamAck counts a probe that was answered only over TCP.
 func (h *Health) CountStreamAck() { h.streaks.overStream = min(3*streak, h.streaks.overStream+1) }
 
-// MostAnswersUseStreams reports whether most of the last answers have come over streams.
+// MostAnswersUseStreams reports whether most recent probes were answered only over TCP.
 func (h *Health) MostAnswersUseStreams() bool { return h.streaks.overStream >= streak }
 
-// Unlisted reports whether the last acks have all come from members that do not list this node.
+// Unlisted reports whether the last three acks all came from members that do not list this node.
 func (h *Health) Unlisted() bool { return h.streaks.unknown == streak }

@@ -2,7 +2,7 @@ package loss
 
 import "time"
 
-// sent returns the ping with that sequence number and its check, or nil.
+// sent returns the ping with that sequence number and the series of pings it belongs to, or nil.
 func (d *Detector) sent(seq uint32) (*check, *ping) {
 	for _, s := range d.subjects {
 		if s.check != nil && s.check.ping(seq) != nil {
@@ -12,8 +12,8 @@ func (d *Detector) sent(seq uint32) (*check, *ping) {
 	return nil, nil
 }
 
-// Acked handles an ack that may belong to a check. A late ack shows that the member is slow or has paused, and so the
-// pings behind it may still be answered too.
+// Acked handles an ack that may answer a ping of a packet-loss check. A late ack makes the check
+// inconclusive: the member is slow or has paused, so the later pings may still be answered too.
 func (d *Detector) Acked(now time.Time, seq uint32) {
 	c, p := d.sent(seq)
 	if p == nil || p.acked {
@@ -22,7 +22,7 @@ func (d *Detector) Acked(now time.Time, seq uint32) {
 	p.acked = true
 	roundTrip := now.Sub(p.sent)
 	if 2*roundTrip > d.streamWait(c) {
-		c.streamsFailed = 0 // they had too little time
+		c.streamsFailed = 0 // the failed TCP pings had too little time for this round trip
 		c.dialTooShort = c.dialing
 	}
 	c.acks++
@@ -32,14 +32,14 @@ func (d *Detector) Acked(now time.Time, seq uint32) {
 	}
 }
 
-// Nacked handles a nack that may belong to a check.
+// Nacked handles a nack that may answer an indirect ping of a packet-loss check.
 func (d *Detector) Nacked(seq uint32) {
 	if _, p := d.sent(seq); p != nil {
 		p.nacked = true
 	}
 }
 
-// Dialed handles the end of a ping over a stream.
+// Dialed handles the result of a TCP ping.
 func (d *Detector) Dialed(now time.Time, seq uint32, ok bool) {
 	c, _ := d.sent(seq)
 	if c == nil {
@@ -48,7 +48,7 @@ func (d *Detector) Dialed(now time.Time, seq uint32, ok bool) {
 	tooShort := c.dialTooShort
 	c.dialing, c.dialTooShort = false, false
 	switch {
-	case !ok && tooShort: // the failure says nothing about the member
+	case !ok && tooShort: // the deadline was too short, so the failure proves nothing
 	case !ok:
 		c.streamsFailed++
 	case c.kind == streamRecovery:
@@ -58,8 +58,9 @@ func (d *Detector) Dialed(now time.Time, seq uint32, ok bool) {
 	}
 }
 
-// NotDialed follows Dialed if this node has not tried the stream, so the check cannot tell: see limit. The next
-// measurement would probably end in the same way.
+// NotDialed is called after Dialed if this node could not even attempt the TCP ping. The
+// packet-loss check then ends without a result, because it cannot tell whether only UDP is
+// affected. No member is measured for a while, because that would probably end in the same way.
 func (d *Detector) NotDialed(now time.Time, seq uint32) {
 	if c, _ := d.sent(seq); c != nil {
 		c.void = true
@@ -67,14 +68,16 @@ func (d *Detector) NotDialed(now time.Time, seq uint32) {
 	}
 }
 
-// Refused follows Dialed if the member's host has refused the stream: the host is reachable, and the process has ended.
+// Refused is called after Dialed if the member's host has refused the connection. That ends the
+// check: the host is reachable, so this is a crash and not packet loss.
 func (d *Detector) Refused(seq uint32) {
 	if c, _ := d.sent(seq); c != nil {
 		c.void = true
 	}
 }
 
-// Distrust ends the measurements and confirmations without a result, because this node may not have read their acks.
+// Distrust ends the running packet-loss checks without a result. Call it when this node may have
+// missed their acks through its own fault.
 func (d *Detector) Distrust() {
 	for _, s := range d.subjects {
 		if s.check != nil {

@@ -5,24 +5,26 @@ import (
 	"time"
 )
 
-// check is a series of pings to one member. Ping i has the sequence number first+i.
+// check is a series of pings that tests one member for packet loss. Ping i has the sequence number
+// first+i.
 type check struct {
 	kind        kind
 	first       uint32
 	since       time.Time     // when the member first failed to answer, or the check began
-	wait        time.Duration // for each ack
-	scheduledAt time.Time     // before it, a confirmation pings slowly, and opens no stream
+	wait        time.Duration // the ack timeout of each ping
+	scheduledAt time.Time     // before this time, a confirmation pings slowly and only by UDP
 	pings       []ping
 	acks        int
 
 	slowestAck time.Duration
-	reportSent bool // this node has passed the report on
+	reportSent bool // this node has forwarded the loss report that it is checking
 
-	// void says that the member is slow or has no process, which is not loss, or that it cannot be pinged over a stream.
+	// void is true if the check cannot prove packet loss: the member is slow, its process has
+	// ended, or it cannot be pinged over TCP.
 	void bool
 
-	dialing                        bool // a ping over a stream is under way
-	dialTooShort                   bool // its deadline allows less than two round trips
+	dialing                        bool // a TCP ping is under way
+	dialTooShort                   bool // the TCP ping's deadline allows less than two round trips
 	streamsFailed, streamsAnswered int
 }
 
@@ -32,7 +34,7 @@ const (
 	measurement kind = iota
 	confirmation
 	recovery
-	streamRecovery // for a member whose packets are still lost while its streams work
+	streamRecovery // a recovery check over TCP, for a member that still loses UDP packets
 )
 
 type ping struct {
@@ -48,14 +50,16 @@ type checkResult uint8
 const (
 	undecided checkResult = iota
 	lossy
-	notLossy // or the check cannot tell
+	notLossy // also if the check is inconclusive
 )
 
 const (
-	// maxPings bounds a measurement or a confirmation.
+	// maxPings limits the pings of one check for packet loss. Checks for recovery have their own
+	// limit.
 	maxPings = 256
 
-	// workingStreams is how many more pings over streams must succeed than fail: see streamsWork.
+	// workingStreams is how many more TCP pings must succeed than fail to show that only UDP is
+	// lossy.
 	workingStreams = 5
 )
 
@@ -72,7 +76,7 @@ func (c *check) ping(seq uint32) *ping {
 // nextSeq returns the sequence number of the next ping.
 func (c *check) nextSeq() uint32 { return c.first + uint32(len(c.pings)) }
 
-// sentBy returns the pings that were sent by that time.
+// sentBy returns the pings that were sent at or before t.
 func (c *check) sentBy(t time.Time) []ping {
 	if i := slices.IndexFunc(c.pings, func(p ping) bool { return p.sent.After(t) }); i >= 0 {
 		return c.pings[:i]
@@ -80,14 +84,15 @@ func (c *check) sentBy(t time.Time) []ping {
 	return c.pings
 }
 
-// settled returns the pings whose acks are no longer expected.
+// settled returns the pings whose ack timeout has passed.
 func (c *check) settled(now time.Time) []ping { return c.sentBy(now.Add(-c.wait)) }
 
 // overdue returns the pings that a healthy member has usually answered by now.
 func (c *check) overdue(now time.Time) []ping { return c.sentBy(now.Add(-c.wait / 4)) }
 
-// goodPath returns a member through which pings were answered and none was lost, or "". A check keeps to that
-// path, so that it does not take a member with some broken links for one that loses packets at random.
+// goodPath returns a peer whose indirect pings to the checked member have all been acked, or "".
+// The check keeps using that peer, so that it does not mistake a few broken links for random packet
+// loss.
 func (c *check) goodPath(now time.Time) string {
 	overdue := c.overdue(now)
 	hasLostPing := func(via string) bool {
@@ -110,8 +115,9 @@ func countAcks(pings []ping) (acks int) {
 	return acks
 }
 
-// provesWell reports whether the acks so far end the check. Each ack scores weight points, and each earlier ping
-// without one costs a point. A run of acks ends the check too, because it shows that an outage is over.
+// provesWell reports whether the acks so far show that the member is healthy. Each ack adds weight
+// to a score, and each ping without one subtracts 1. The member is healthy once the score reaches
+// wellScore, or after wellRun acks in a row, which show that an outage is over.
 func (c *check) provesWell(weight, wellScore, wellRun int) bool {
 	score, run := 0, 0
 	for _, p := range c.pings {
@@ -129,14 +135,16 @@ func (c *check) provesWell(weight, wellScore, wellRun int) bool {
 	return false
 }
 
-// streamsWork reports whether the member loses only UDP packets. Requests to it succeed then.
+// streamsWork reports whether the member loses only UDP packets, so that TCP requests still
+// succeed.
 func (c *check) streamsWork() bool { return c.streamsAnswered >= workingStreams+c.streamsFailed }
 
-// percent returns the share of the settled pings that are known to be lost.
+// percent returns the percentage of lost pings among those whose outcome is known.
 func (c *check) percent(now time.Time) int {
 	known := slices.DeleteFunc(slices.Clone(c.settled(now)), ping.unknown)
 	return 100 - 100*countAcks(known)/len(known)
 }
 
-// unknown reports whether the fault may lie between this node and the member that was asked to ping.
+// unknown reports whether p is an indirect ping without an ack or nack. It says nothing about its
+// target, because the fault may lie between this node and the peer that was asked.
 func (p ping) unknown() bool { return p.via != "" && !p.acked && !p.nacked }

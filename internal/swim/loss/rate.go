@@ -7,54 +7,60 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// An indirect ping costs three packets or four, and all members confirm a report. So a check sends quickly only while
-// it lacks evidence, and asks other members only while that can change its result.
+// An indirect ping costs three or four packets, and all members check each report of packet loss.
+// To limit that traffic, a check pings quickly only while it lacks evidence, and uses indirect
+// pings only while they can change its result.
 const (
-	// A measurement begins with directPings, which are enough for a member that is well. Then one ping in
-	// directShare is direct, because only those show late acks.
+	// Measuring a member's packet loss begins with directPings direct pings, which are enough for a
+	// healthy member. After that most pings are indirect. One in directShare stays direct, because
+	// only direct pings reveal late acks.
 	directPings = 8
 	directShare = 4
 
-	// Without any ack, a measurement pings directly after trustPings, which can show that this node reaches
-	// the others. After silentPings it only waits.
+	// These apply while the measured member has sent no ack at all. After trustPings, indirect
+	// pings have shown that this node reaches other members, so it pings directly again. After
+	// silentPings it slows down to two pings per probe interval.
 	trustPings  = directPings + enoughTrust*3/2
 	silentPings = 96
 )
 
-// A report reaches all members together, and each needs about 14 pings and a stream to confirm it. So firstCheckers
-// have their turn at once, and confirmationRate in each further interval. No node's result can serve another, because it may be forged.
-// So all turns come within longestQueue intervals, or a large cluster would list a lossy member for minutes.
+// These constants stagger the checks that follow a report of packet loss. The report may be forged,
+// so each node checks it itself, with about 14 pings and a TCP connection. Only firstCheckers nodes
+// start at once, and confirmationRate more in each probe interval. A large cluster goes faster, so
+// that all start within longestQueue intervals. Otherwise the faulty member would stay listed for
+// minutes.
 const (
 	firstCheckers    = 8
 	confirmationRate = 16
 	longestQueue     = 10
 
-	// A node sends earlyPings in the earlyTime intervals before its turn. They pass the report on, and show that a silence lasts.
+	// A node that waits for its turn to check a loss report sends earlyPings pings in the last
+	// earlyTime probe intervals. They spread the report, and show whether the member stays silent.
 	earlyPings = 6
 	earlyTime  = 2
 )
 
 const (
-	// A check sends pingsPerInterval pings in an interval at most.
+	// A packet-loss check sends at most pingsPerInterval pings per probe interval.
 	pingsPerInterval = 32
 
-	// A measurement sends pingsPerRoundTrip pings in the time of its slowest ack at most, because
-	// several TCP pings to a slow member must fit into maxPings.
+	// A slow member is measured with at most pingsPerRoundTrip pings per round-trip time (its
+	// slowest so far). Otherwise all maxPings would be sent before enough TCP pings have ended.
 	pingsPerRoundTrip = 16
 
-	// A confirmation slows down when its unanswered pings exceed what confirms the report by over
-	// sparePings. The spare pings allow for acks that may still come.
+	// The check of a loss report slows down once enough pings are unanswered to confirm it, plus
+	// more than sparePings. The spare ones allow for acks that may still come.
 	sparePings = 3
 )
 
-// confirmationWait returns how long a report waits for this node's turn.
+// confirmationWait returns the random delay before this node checks a peer's report of packet loss.
 func (d *Detector) confirmationWait() time.Duration {
 	members := d.table.Live()
 	rate := max(confirmationRate, members/longestQueue)
 	return swim.Spread(d.rng, members, firstCheckers, d.interval()/time.Duration(rate))
 }
 
-// waits reports whether the check needs time rather than further pings.
+// waits reports whether enough pings are unanswered that the check should slow down and wait.
 func (c *check) waits(now time.Time) bool {
 	if c.kind == measurement {
 		return c.acks == 0 && len(c.pings) >= silentPings
@@ -76,7 +82,7 @@ func (c *check) nextIsIndirect(now time.Time) bool {
 	return !directIsDue && !staysSilent
 }
 
-// pingGap returns the time until the next ping of a measurement or a confirmation.
+// pingGap returns the time until the next ping of a check for packet loss.
 func (d *Detector) pingGap(now time.Time, c *check) time.Duration {
 	shortest := d.interval() / pingsPerInterval
 	switch {
@@ -90,11 +96,13 @@ func (d *Detector) pingGap(now time.Time, c *check) time.Duration {
 	return max(shortest, c.slowestAck/pingsPerRoundTrip)
 }
 
-// brokenLinkRest is about the number of packets that it takes to find that only this node's link to a member is broken.
+// brokenLinkRest is for how many probe intervals this node measures no packet loss, after it has
+// found that only its own link to a member is broken. Finding that costs about 60 packets.
 const brokenLinkRest = 60
 
-// rest returns for how many intervals no measurement follows one that was in vain. That keeps their cost near one packet
-// an interval. A broken link would otherwise be measured again and again, and other nodes are better placed to measure.
+// rest returns how many probe intervals to wait before the next loss measurement, after c has found
+// no fault in its member. The wait keeps the cost near one packet per interval. Otherwise a node
+// with a broken link would measure it again and again.
 func (c *check) rest(now time.Time) int {
 	ackedDirectly := slices.ContainsFunc(c.pings, func(p ping) bool { return p.acked && p.via == "" })
 	if !ackedDirectly && c.goodPath(now) != "" {

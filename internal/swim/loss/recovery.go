@@ -8,52 +8,63 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A recovery is a sequential test too. A member must return if 50 % of the round trips are lost, because nobody is
-// hidden for that. It must not flap if 64 % are, which is 40 % in each direction. An ack speaks for the first by
-// ln(0.5/0.36) = 0.33, and a lost ping against it by ln(0.64/0.5) = 0.25. So they score 4 and -3, and at 64 % fewer
-// than one attempt in e^(0.082·88) = 1,400 reaches 88.
+// These constants decide when a member that was removed from Members for packet loss has recovered.
+// Each ack adds recoveryAck to a score, each lost ping subtracts recoveryLoss, and the score must
+// reach recoveredScore.
+//
+// This is a sequential probability ratio test. A member must pass if 50 % of the round trips are
+// lost, because nobody is removed for that. It must fail at 64 %, which is 40 % in each direction.
+// So an ack weighs ln(0.5/0.36) = 0.33, and a lost ping ln(0.64/0.5) = 0.25. At 64 %, fewer than
+// one attempt in e^(0.082·88) = 1,400 passes.
 const (
 	recoveryAck    = 4
 	recoveryLoss   = 3
 	recoveredScore = 88
 
-	// An attempt ends at hopelessScore, or when it is relapseScore below its best.
+	// A check for recovery fails when its score falls to hopelessScore, or to relapseScore below
+	// its highest value.
 	hopelessScore = -12
 	relapseScore  = 48
 
-	// A recovery takes recoveryTime units, so that a link which works for 20 s at a time does not pass.
+	// A member that lost packets must do well for recoveryTime seconds before it returns to
+	// Members. So a link that works for only 20 s at a time does not pass. A probe interval below 1
+	// s shortens the time.
 	recoveryTime = 23
 
-	// maxRecoveryPings bounds an attempt. At 50 % it needs about 180.
+	// maxRecoveryPings limits the pings of one check for recovery. At 50 % loss, about 180 are
+	// needed.
 	maxRecoveryPings = 512
 
-	// One attempt in streamAttempts uses streams, and another one indirect pings, because this node's own link
-	// to the member may be broken.
+	// Of every streamAttempts checks for recovery, one uses TCP pings. Another uses indirect pings,
+	// because this node's own link to the member may be broken.
 	streamAttempts = 4
 
-	// After borderAcks acks, an attempt that has lost over a quarter of its pings is near the
-	// border. It then sends borderPings pings in a unit.
+	// A check for recovery speeds up when the case is borderline: it has borderAcks acks, but has
+	// lost over a quarter of its pings. It then sends borderPings pings per recoveryUnit.
 	borderAcks  = 3
 	borderPings = 16
 )
 
-// recoveryUnit is the interval of a recovery. A long ProbeInterval must not keep a repaired member out for minutes.
+// recoveryUnit returns the time unit of checks for recovery: the probe interval, but at most 1 s. A
+// long ProbeInterval must not keep a repaired member out of Members for minutes.
 func (d *Detector) recoveryUnit() time.Duration { return min(d.interval(), time.Second) }
 
-// newRecovery returns the check for an attempt. It waits for acks as long as the probes of m show to be needed.
+// newRecovery returns a new check of whether m has stopped losing packets. Its ack timeout follows
+// the round-trip time of m.
 func (d *Detector) newRecovery(now time.Time, attempt int, m *table.Member) *check {
 	c := d.newCheck(recovery, now, m)
 	roundTrip := min(m.RTT.Timeout(), d.interval())
 	c.wait = withMargin(max(d.recoveryUnit(), roundTrip))
 	if attempt%streamAttempts == 0 && d.p.PingsOverStream(&m.Record().Node) {
 		c.kind = streamRecovery
-		// The wait is too short for a second try of the dial.
+		// Keep the timeout so short that TCP cannot mask packet loss by resending its connection
+		// request.
 		c.wait = withMargin(max(d.recoveryUnit()/2, 2*roundTrip))
 	}
 	return c
 }
 
-// recovered judges a recovery.
+// recovered decides from the pings so far whether the member has stopped losing packets.
 func (c *check) recovered(now time.Time, unit time.Duration) checkResult {
 	score, best := 0, 0
 	wellSince := c.since
@@ -67,7 +78,7 @@ func (c *check) recovered(now time.Time, unit time.Duration) checkResult {
 			wellSince = p.sent
 		}
 		best = max(best, score)
-		lostFirst := best == 0 // most attempts end at once
+		lostFirst := best == 0 // how most attempts end
 		if lostFirst || score <= hopelessScore || best-score >= relapseScore {
 			return lossy
 		}
@@ -82,7 +93,8 @@ func (c *check) recovered(now time.Time, unit time.Duration) checkResult {
 	return undecided
 }
 
-// recoveryPingGap returns the time until the next ping. Only a member near the border needs many pings.
+// recoveryPingGap returns the time until the next ping of a check for recovery. Pings are frequent
+// only if the loss is near the threshold.
 func (c *check) recoveryPingGap(now time.Time, unit time.Duration) time.Duration {
 	settled := c.settled(now)
 	acks := countAcks(settled)
@@ -98,7 +110,7 @@ func (c *check) recoveryPingGap(now time.Time, unit time.Duration) time.Duration
 	return unit / 2
 }
 
-// tryRecovery begins or continues a recovery.
+// tryRecovery begins or continues a check of whether m has stopped losing packets.
 func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Action {
 	s.present = now
 	if s.check == nil {
@@ -115,20 +127,22 @@ func (d *Detector) tryRecovery(now time.Time, s *subject, m *table.Member) []Act
 	return d.pingForRecovery(now, s, m)
 }
 
-// show ends the hiding of a member that has recovered. Its subject stays for correctReports.
+// show puts a member that has recovered back into Members, and tells other nodes. s is kept a
+// little longer, so that correctReports can answer outdated loss reports.
 func (d *Detector) show(now time.Time, s *subject) []Action {
 	well := d.wellReport(s)
 	*s = subject{report: s.report, addr: s.addr, due: now.Add(d.interval()), shownAt: now}
 	return []Action{{Kind: SendReport, Report: well}, {Kind: Show, Report: well}}
 }
 
-// planAttempt ends the check of a hidden member, and plans the next attempt of a recovery.
+// planAttempt ends the current check of a member that loses packets, and schedules the next check
+// for its recovery.
 func (d *Detector) planAttempt(now time.Time, s *subject) {
 	s.check = nil
 	s.due = now.Add(d.attemptDelay())
 }
 
-// pingForRecovery sends the next ping of a recovery.
+// pingForRecovery sends the next ping that tests whether m has stopped losing packets.
 func (d *Detector) pingForRecovery(now time.Time, s *subject, m *table.Member) []Action {
 	c := s.check
 	next := Action{Kind: Ping, Report: s.report, Seq: c.nextSeq()}
@@ -151,8 +165,10 @@ func (d *Detector) wellReport(s *subject) wire.LossReport {
 	return wire.LossReport{Node: s.report.Node, By: d.p.Name}
 }
 
-// correctReports follows a recovery for disprovedFor intervals. A node that has not heard of the recovery still
-// sends the old report, which a member with some loss could fail to disprove. So this node repeats the recovery instead.
+// correctReports answers outdated loss reports about a member by announcing its recovery again.
+// They come from nodes that have not heard of the recovery. Checking them instead could remove the
+// member again if it still has some loss. This lasts for disprovedFor probe intervals after the
+// recovery.
 func (d *Detector) correctReports(now time.Time, s *subject) (actions []Action) {
 	if s.reportedAgain {
 		actions = append(actions, Action{Kind: SendReport, Report: d.wellReport(s)})
@@ -165,8 +181,9 @@ func (d *Detector) correctReports(now time.Time, s *subject) (actions []Action) 
 	return actions
 }
 
-// attemptDelay returns the time until this node's next attempt of a recovery. All nodes together make about two
-// in a unit. Each makes one in five minutes at least, because it may miss the report of the others.
+// attemptDelay returns the time until this node next checks whether a member has recovered. All
+// nodes together make about two checks per recoveryUnit. Each checks at least every five minutes,
+// because it may miss another node's announcement of the recovery.
 func (d *Detector) attemptDelay() time.Duration {
 	return d.recoveryUnit()/4 + swim.RandomUpTo(d.rng, time.Duration(min(d.table.Live(), rememberedFor))*d.recoveryUnit())
 }

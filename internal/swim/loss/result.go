@@ -2,49 +2,58 @@ package loss
 
 import "time"
 
-// A measurement is a sequential probability ratio test (Wald 1945). A member must go if 80 % of the round trips are lost,
-// and stay if 50 % are. A lost ping speaks for the first by ln(0.8/0.5) = 0.47, and an ack against it by
-// ln(0.5/0.2) = 0.92. So they score 1 and -2, and at 50 % fewer than one measurement in e^(0.47·32) = 3 million reaches 32.
+// These constants decide whether a member loses so many packets that it is removed from Members.
+// Each lost ping adds 1 to a score, each ack subtracts ackWeight, and the score must reach
+// lossyScore.
+//
+// This is a sequential probability ratio test (Wald 1945). A member must be removed if 80 % of the
+// round trips are lost, and stay at 50 %. So a lost ping weighs ln(0.8/0.5) = 0.47, and an ack
+// ln(0.5/0.2) = 0.92. At 50 %, fewer than one measurement in e^(0.47·32) = 3 million removes it.
 const (
 	ackWeight  = 2
 	lossyScore = 32
-	wellScore  = 6 // below zero
+	wellScore  = 6 // the member is healthy once the score falls to -wellScore
 
-	// measuredRun acks in a row end a measurement, whatever its score.
+	// measuredRun acks in a row show that the measured member is healthy, whatever was lost before.
 	measuredRun = 6
 
-	// Pings count as lost only when a later ack or a refutation shows that the process runs, and only maxGap of
-	// them at a time. So a crash, a pause or one outage never adds up to lossyScore.
+	// A crash, a process pause or a single outage must not look like packet loss. So lost pings
+	// count only once a later ack or refutation shows that the process runs, and at most maxGap in
+	// a row count.
 	maxGap = 12
 
-	// The same kind of test shows that this node reaches the others. An answer to an indirect ping, ack or nack,
-	// scores 1, and no answer -3. With heavy loss to half of the cluster, one measurement in 100,000 reaches 24.
+	// Before it blames a member, this node must show that it reaches other peers: evidence.trust
+	// must rise to enoughTrust. An ack or nack to an indirect ping adds 1, and no answer subtracts
+	// unknownWeight. A node with heavy loss to half of the cluster passes once in 100,000 times.
 	unknownWeight = 3
 	enoughTrust   = 24
 
-	// The loss must last for shortestLoss intervals. Without any ack it must last for shortestSilence, because a
-	// member that receives nothing for ten seconds stays.
+	// Packet loss must last for shortestLoss probe intervals before a member is removed from
+	// Members. Without any ack it must last for shortestSilence, so that a member may receive
+	// nothing for ten seconds and stay listed.
 	shortestLoss    = 3
 	shortestSilence = 11
 
-	// longestCheck, in intervals, ends a measurement or a confirmation without a result.
+	// A check for packet loss gives up after longestCheck probe intervals.
 	longestCheck = 20
 
-	// failedStreams is how many more pings over streams must fail than succeed.
+	// A member is removed from Members for packet loss only if failedStreams more TCP pings have
+	// failed than succeeded.
 	failedStreams = 4
 )
 
-// evidence is what the settled pings of a measurement show.
+// evidence sums up what the pings so far say about a member's packet loss. It covers only pings
+// whose ack timeout has passed.
 type evidence struct {
-	score        int           // rises if the member loses packets: see lossyScore
-	trust        int           // rises if this node reaches the others: see enoughTrust
-	lostAfterAck int           // pings; an outage that is over has no loss after its first ack
-	ranFor       time.Duration // from the start of the check to the last sign of the process
+	score        int           // rises if the member loses packets; must reach lossyScore
+	trust        int           // rises if this node reaches the others; must reach enoughTrust
+	lostAfterAck int           // pings lost after the first ack; 0 for an outage that is over
+	ranFor       time.Duration // from the start of the check to the member's last sign of life
 }
 
-// weigh adds up the settled pings of a measurement.
+// weigh sums up the evidence of packet loss from the pings whose ack timeout has passed.
 func (c *check) weigh(now time.Time) (e evidence) {
-	gap := 0 // lost pings since the last sign of the process
+	gap := 0 // lost pings since the member's last ack or refutation
 	answered := false
 	for _, p := range c.settled(now) {
 		if p.via != "" && !p.unknown() {
@@ -71,14 +80,14 @@ func (c *check) weigh(now time.Time) (e evidence) {
 	return e
 }
 
-// measured judges a measurement.
+// measured decides from this node's own measurement whether the member loses too many packets.
 func (c *check) measured(now time.Time, interval time.Duration) checkResult {
-	firstTwoAcked := c.acks == 2 && len(c.pings) == 2 // the usual end
+	firstTwoAcked := c.acks == 2 && len(c.pings) == 2 // how most measurements end
 	if firstTwoAcked || c.provesWell(ackWeight, wellScore, measuredRun) {
 		return notLossy
 	}
 	e := c.weigh(now)
-	if e.trust <= -enoughTrust/2 { // this node, or the whole network, loses packets
+	if e.trust <= -enoughTrust/2 { // many peers are silent too, so the member is not at fault
 		return notLossy
 	}
 	lasting := e.score >= lossyScore && e.ranFor >= shortestLoss*interval && e.lostAfterAck >= maxGap
@@ -91,17 +100,18 @@ func (c *check) measured(now time.Time, interval time.Duration) checkResult {
 	return undecided
 }
 
-// confirmingLosses is how many more pings must be lost than answered before a node believes a report.
-// As many more acks disprove it.
+// confirmingLosses is how many more pings must be lost than answered before a node accepts a peer's
+// report of packet loss. The same surplus of acks disproves the report.
 const confirmingLosses = 8
 
-// disprovingRun acks in a row disprove a report too.
+// disprovingRun acks in a row disprove a peer's report that a member loses packets.
 const disprovingRun = 12
 
-// shortPause is how many intervals of silence confirm nothing.
+// A member that is silent for up to shortPause probe intervals may just have paused, and not be
+// losing packets.
 const shortPause = 2
 
-// confirmed judges a confirmation.
+// confirmed decides whether this node's own pings confirm a peer's report of packet loss.
 func (c *check) confirmed(now time.Time, interval time.Duration) checkResult {
 	if c.provesWell(1, confirmingLosses, disprovingRun) {
 		return notLossy
@@ -114,14 +124,17 @@ func (c *check) confirmed(now time.Time, interval time.Duration) checkResult {
 	return undecided
 }
 
-// countLosses returns how many settled pings of a confirmation are known to be lost. noPause says
-// that a short pause of the member does not explain them.
+// countLosses returns how many of c's pings are known to be lost. noPause is true if a short pause
+// of the member's process cannot explain the losses.
 func (c *check) countLosses(now time.Time, interval time.Duration) (lost int, noPause bool) {
 	lostIndirectly := 0
 	lastAck := c.since
 	for _, p := range c.settled(now) {
 		switch {
-		case p.acked: // after a loss that this node's own link does not explain, it shows that the member runs
+		// An ack after a lost ping shows real packet loss, not a process pause. The exception is an
+		// indirect ack after only direct losses, which a fault of this node's own link would
+		// explain.
+		case p.acked:
 			lastAck = p.sent
 			directAckAfterLoss := lost > 0 && p.via == ""
 			if lostIndirectly > 0 || directAckAfterLoss {
@@ -138,7 +151,7 @@ func (c *check) countLosses(now time.Time, interval time.Duration) (lost int, no
 	return lost, noPause || longSilence
 }
 
-// result judges a check of any kind.
+// result evaluates a check of any kind.
 func (c *check) result(now time.Time, interval time.Duration) checkResult {
 	full := len(c.pings) == maxPings
 	switch {

@@ -9,38 +9,43 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Action is what the core must do about the member Report.Node, which is in the table.
+// Action is what the core must do about the member Report.Node, which is in the member list.
 type Action struct {
 	Kind     ActionKind
 	Report   wire.LossReport
-	Seq      uint32    // of a ping
+	Seq      uint32    // the sequence number of a ping
 	Via      string    // the member that PingIndirectly asks
-	Deadline time.Time // of PingOverStream
+	Deadline time.Time // when a PingOverStream times out
 }
 
 // ActionKind says what an Action does.
 type ActionKind uint8
 
-// The verbs.
 const (
-	Ping ActionKind = iota // with the report, if that has a Percent
+	// Ping sends a UDP ping. If Action.Report states a packet loss (Percent is not 0), the ping
+	// carries it.
+	Ping ActionKind = iota
 	PingIndirectly
 	PingOverStream
-	SendReport // the report to several members
+	SendReport // tell several members about the packet loss or recovery
+	// Hide removes the member from Members, and Show puts it back.
 	Hide
 	Show
-	Release // show a member that was only held for its check
+	Release // put a returned member into Members, now that its loss check has ended
 )
 
 const (
-	// A check opens streams, and passes its report on, only when it has missed that many acks. So a forged report
-	// about a healthy member does not spread.
+	// A packet-loss check sends TCP pings, and forwards a peer's loss report, only after
+	// firstLosses pings have gone unanswered. So a forged report about a healthy member does not
+	// spread.
 	firstLosses = 3
 
-	// A disproved report is ignored for that many intervals.
+	// After this node has disproved a report that a member loses packets, it ignores copies of the
+	// report for disprovedFor probe intervals.
 	disprovedFor = 5
 
-	// A hidden member that has died stays hidden if it returns within that many intervals.
+	// If a member that loses packets dies, that loss is remembered for rememberedFor probe
+	// intervals. If it returns within that time, it stays out of Members.
 	rememberedFor = 300
 )
 
@@ -68,7 +73,8 @@ func (d *Detector) Run(now time.Time) (actions []Action) {
 	return d.showExcess(actions)
 }
 
-// showExcess shows the hidden members that are beyond the limit, and appends that to actions.
+// showExcess puts members back into Members if more are removed for packet loss than the cluster
+// size allows. It appends a Show action for each.
 func (d *Detector) showExcess(actions []Action) []Action {
 	hidden := d.hidden()
 	if len(hidden) <= d.limit(nil) {
@@ -83,7 +89,8 @@ func (d *Detector) showExcess(actions []Action) []Action {
 	return actions
 }
 
-// moved forgets a member whose name has gone to another address without a death in between.
+// moved handles a tracked member that now has another address. It forgets the member's packet loss,
+// and puts it back into Members.
 func (d *Detector) moved(s *subject) []Action {
 	d.Forget(s.report.Node)
 	switch {
@@ -95,7 +102,8 @@ func (d *Detector) moved(s *subject) []Action {
 	return nil
 }
 
-// advance takes the next step for a subject that is due, or forgets the subject if none is left.
+// advance takes the next step for the tracked member s: it checks for packet loss or for recovery.
+// If nothing is left to do, it forgets s.
 func (d *Detector) advance(now time.Time, s *subject) []Action {
 	m := d.table.Peek(s.report.Node)
 	gone := m == nil || m.Gone()
@@ -114,7 +122,7 @@ func (d *Detector) advance(now time.Time, s *subject) []Action {
 	return nil
 }
 
-// evaluate continues a measurement or a confirmation.
+// evaluate continues a check of m for packet loss: it sends the next ping, or acts on the result.
 func (d *Detector) evaluate(now time.Time, s *subject, m *table.Member) (actions []Action) {
 	c := s.check
 	result := c.result(now, d.interval())
@@ -123,7 +131,7 @@ func (d *Detector) evaluate(now time.Time, s *subject, m *table.Member) (actions
 		return d.pingAgain(now, s, m)
 	case result == lossy && d.hasRoomFor(m.Name()) && d.reachesOthers(m.Name()):
 		return d.hide(now, s)
-	case c.kind == confirmation: // the subject stays, so that copies of the report are ignored
+	case c.kind == confirmation: // keep s, so that copies of the loss report are ignored
 		s.check = nil
 		s.due = now.Add(disprovedFor * d.interval())
 	default:
@@ -138,15 +146,15 @@ func (d *Detector) evaluate(now time.Time, s *subject, m *table.Member) (actions
 	return actions
 }
 
-// hide ends a measurement or a confirmation that has found its member lossy.
+// hide removes a member from Members, because a check has shown that it loses too many packets.
 func (d *Detector) hide(now time.Time, s *subject) (actions []Action) {
 	c := s.check
 	if c.kind == measurement {
 		s.report.By = d.p.Name
 		s.report.Percent = c.percent(now)
 	}
-	// If this node has waited for its turn, other nodes have too. Their turns may have fallen
-	// into a good moment, so they need the report again.
+	// If this node had to wait for its turn to check the loss report, so had others. They may have
+	// checked at a moment without loss, so send them the report again.
 	hasWaited := c.scheduledAt.After(c.since)
 	if c.kind == measurement || hasWaited {
 		actions = append(actions, Action{Kind: SendReport, Report: s.report})
@@ -156,7 +164,7 @@ func (d *Detector) hide(now time.Time, s *subject) (actions []Action) {
 	return append(actions, Action{Kind: Hide, Report: s.report})
 }
 
-// pingAgain sends the next ping of a measurement or a confirmation.
+// pingAgain sends the next ping of a check for packet loss.
 func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Action {
 	c := s.check
 	next := Action{Kind: Ping, Report: s.report, Seq: c.nextSeq()}
@@ -180,7 +188,7 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 	}
 
 	if !d.p.PingsOverStream(&m.Record().Node) {
-		c.void = true // see limit
+		c.void = true // without TCP pings, a loss of UDP alone cannot be ruled out
 	} else if c.wantsStream(now) {
 		c.dialing = true
 		deadline := now.Add(d.streamWait(c))
@@ -189,8 +197,9 @@ func (d *Detector) pingAgain(now time.Time, s *subject, m *table.Member) []Actio
 	return actions
 }
 
-// wantsStream reports whether a check that has lost pings opens a stream now. A confirmation waits
-// for its turn, and needs only one stream that fails.
+// wantsStream reports whether a check that has lost pings should send a TCP ping now. The check of
+// a peer's loss report first waits for its scheduled time, and stops TCP pings after one has
+// failed.
 func (c *check) wantsStream(now time.Time) bool {
 	if c.dialing || now.Before(c.scheduledAt) {
 		return false
@@ -198,7 +207,7 @@ func (c *check) wantsStream(now time.Time) bool {
 	return c.kind == measurement || c.streamsFailed == 0
 }
 
-// chooseIndirectPeer returns the name of the member that is to ping m, or "" if there is none.
+// chooseIndirectPeer returns the name of the member to ask for an indirect ping of m, or "".
 func (d *Detector) chooseIndirectPeer(now time.Time, c *check, m *table.Member) string {
 	mayAsk := func(h *table.Member) bool { return h != nil && h.Name() != m.Name() && d.isUsablePeer(now, h) }
 	if via := c.goodPath(now); via != "" && mayAsk(d.table.Peek(via)) {
@@ -207,7 +216,8 @@ func (d *Detector) chooseIndirectPeer(now time.Time, c *check, m *table.Member) 
 	notAsked := func(h *table.Member) bool {
 		return mayAsk(h) && !slices.ContainsFunc(c.pings, func(p ping) bool { return p.via == h.Name() })
 	}
-	for _, eligible := range []func(*table.Member) bool{notAsked, mayAsk} { // so a good path is found soon
+	// Prefer members that were not asked yet, so that a path without loss is found soon.
+	for _, eligible := range []func(*table.Member) bool{notAsked, mayAsk} {
 		for _, h := range d.table.Pick(1, d.rng, eligible) {
 			return h.Name()
 		}

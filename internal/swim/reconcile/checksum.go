@@ -7,42 +7,47 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Gossip may miss any node. So the ping of a probe has a checksum of its sender's view, and the ack
-// says how that differs from the target's. A node that keeps differing begins a comparison, called
-// a repair:
+// Gossip may miss any node, and the next regular push/pull may be minutes away. So the ping of a
+// probe has a checksum of the sender's alive and suspect members, and the ack says how that differs
+// from the target's. A node whose checksum keeps differing begins a delta sync, called a repair:
 //
 //	prober ── ping, checksum ─────────► target
 //	       ◄─ ack, difference if any ──
 //
 // A checksum is the XOR of the members' hashes. So a missed update gives the same difference in
-// each probe, whatever else changes meanwhile, and updates that are still spreading do not.
+// each probe, whatever else changes meanwhile. Updates that are still spreading give changing
+// differences.
 //
-// Only an ack begins a repair. Its sender is alive, lists this node, and was chosen by this node,
-// so forged pings open no connection, and the repairs spread over the members as probes do.
+// Only an ack begins a repair. Its sender is alive, lists this node, and was chosen by this node.
+// So forged pings open no connection, and the repairs spread over the members as probes do.
 
-// mismatch is what probes have shown since the last equal checksum.
+// mismatch tracks the checksum differences that probes have shown since the last equal checksum.
 type mismatch struct {
-	since      time.Time     // the first difference, or the last repair
-	difference uint32        // the latest one
-	sameSince  time.Time     // since then all differences were the same
-	wait       time.Duration // 0 before the first repair; each futile repair doubles it
+	since      time.Time     // when checksums first differed, or last caused a sync
+	difference uint32        // the latest difference
+	sameSince  time.Time     // since when the difference has not changed
+	wait       time.Duration // how long checksums must differ before a sync; each sync doubles it
 }
 
 const (
-	// A repair follows if a difference stays the same for half a ProbeInterval. If it keeps changing,
-	// as when many nodes have missed different updates, the wait is changingWait times as long.
+	// A node syncs with a peer if their member list checksums differ in the same way for half a
+	// ProbeInterval. If the difference keeps changing, as when many nodes have missed different
+	// updates, it waits changingWait times as long.
 	changingWait = 6
 
-	// Some views never agree, as when only one node refuses a member. After repairBurst repairs that
-	// have brought nothing, there is one for every roundsPerRepair regular rounds.
+	// These limit the syncs that differing checksums cause, because some member lists never agree,
+	// as when only one node refuses a member. After repairBurst syncs that bring nothing new, only
+	// one is allowed per roundsPerRepair regular push/pulls.
 	repairBurst     = 5
 	roundsPerRepair = 2
 
-	// A difference is between 1 and maxDifference, so that it takes one byte in msgpack.
+	// An ack encodes how two checksums differ as a number from 1 to maxDifference, which takes one
+	// byte in msgpack.
 	maxDifference = 127
 )
 
-// Checksum returns the value for wire.Ping.Checksum. It is 0 if this node takes no part in repairs.
+// Checksum returns the checksum of the member list that pings carry, or 0 if this node does not use
+// checksums.
 func (r *Reconciler) Checksum() uint32 {
 	if r.p.PushPullInterval <= 0 || !r.p.Has(swim.MechChecksum) {
 		return 0
@@ -50,7 +55,8 @@ func (r *Reconciler) Checksum() uint32 {
 	return r.table.Checksum()
 }
 
-// Probed handles the checksum in a member's ping, and returns the value for wire.Ack.Difference.
+// Probed compares the member list checksum in a peer's ping with this node's. It returns their
+// difference for the ack, or 0 if they are equal.
 func (r *Reconciler) Probed(now time.Time, theirs uint32) (difference uint32) {
 	own := r.Checksum()
 	if own == 0 || own == theirs {
@@ -71,8 +77,9 @@ func (m *mismatch) record(now time.Time, difference uint32) {
 	}
 }
 
-// Differs handles the difference in an ack, and reports whether this node begins a repair now. first
-// says that it has begun none since the last equal checksum.
+// Differs handles an ack which says that the peer's member list has another checksum. repair means
+// that this node should sync with the peer now. first is true for the first such sync since the
+// checksums were equal.
 func (r *Reconciler) Differs(now time.Time, difference uint32) (repair, first bool) {
 	m := &r.mismatch
 	m.record(now, difference)
@@ -92,7 +99,8 @@ func (r *Reconciler) Differs(now time.Time, difference uint32) (repair, first bo
 	return true, first
 }
 
-// Learned says that a push/pull has brought an update. If a repair has just begun, it was not futile.
+// Learned records that a push/pull has brought an update. If differing checksums have just caused a
+// sync, that sync was useful, so the rate limit on such syncs is reset.
 func (r *Reconciler) Learned(now time.Time) {
 	m := &r.mismatch
 	repairJustBegan := m.wait > 0 && now.Sub(m.since) <= 2*r.p.ProbeInterval

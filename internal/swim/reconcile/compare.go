@@ -9,8 +9,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A comparison is a push/pull that carries only the members in which two views differ. Its cost does not
-// depend on the size of the cluster. Each message is a push/pull message with a wire.Sync in its header:
+// A delta sync is a push/pull that carries only the members in which two views differ, so its cost
+// does not grow with the cluster. A view is a node's set of alive and suspect members. The listener
+// sends symbols, the cells of a sketch of its view (package sketch), from which the dialer decodes
+// the difference. Each message is a push/pull message with a wire.Sync in its header:
 //
 //	dialer                                   listener
 //	hello: hash of my view ────────────────►
@@ -21,44 +23,50 @@ import (
 //	give: my states of differing members ──►
 //	                       ◄──────────────── last: my states of them    the end
 //
-// Both sides merge these states as they would merge a whole table. If the symbols do not tell the
-// difference, the dialer closes the stream and exchanges whole tables on another one. If equal asks for the
-// dialer's user state, a give and a last without states follow it.
+// Both sides merge these states as they would merge a whole list. If the symbols are too few to
+// decode the difference, the dialer closes the connection and exchanges whole lists on another one.
+// If "equal" asks for the dialer's user state, a "give" and a "last" without states follow it.
 //
-// To v0.7.0 a hello is a push/pull without states. It answers with its table.
+// hashicorp/memberlist reads a hello as a push/pull without states, and answers with its whole
+// list.
 
-// DeltaSync is one side of that conversation. The listener begins with the zero value, and the dialer with Hello.
+// DeltaSync is one side's state in a push/pull that exchanges only the differences of two member
+// lists. The listener begins with the zero value, and the dialer with Hello.
 type DeltaSync struct {
 	Ended       swim.Ending
-	Differences int // how many members differ; only known when Ended is Settled
+	Differences int // how many members differ; only known when Ended is Synced
 
-	said     wire.SyncKind // the last message of this side
-	share    int           // how many symbols the listener sends at most: see symbolShare
-	symbols  int           // how many it has sent
-	latest   int           // how many in its last answer
-	mores    int           // how many messages of the kind more there have been
-	elements int           // of the difference; a member with two different records has two
+	said wire.SyncKind // the kind of the last message that this side has sent
+	// The listener sends a summary of its member list, in units called symbols (package sketch).
+	share    int // how many symbols the listener may send in total
+	symbols  int // how many symbols the listener has sent
+	latest   int // how many symbols its last answer had
+	mores    int // how often the dialer has asked for more symbols
+	elements int // size of the difference; a member with two records counts twice
 }
 
 const (
-	// The first answer has twice as many symbols as the last difference had elements, within these bounds.
+	// These bound the size of the first summary of a member list that a node asks for, in symbols
+	// (package sketch). Within them, it asks for twice as many as there were differences in its
+	// last sync.
 	fewestSymbols   = 16
 	maxFirstSymbols = 100
 
 	maxMores = 2
 
-	// A listener lacks many members if its table is shorter by over one in lackingShare.
+	// A peer may have restarted if its member list lacks more than one in lackingShare of this
+	// node's members.
 	lackingShare = 8
 )
 
-// symbolShare returns how many symbols a listener sends on one stream at most, if its view has that many members.
-// The dialer may ask for one rank for each symbol. Symbols and states together are no longer than the listener's
-// table, compressed or not.
+// symbolShare limits the summary of its member list that a listener sends on one connection, in
+// symbols (package sketch). For each symbol, the dialer may also ask for one member's state. The
+// limit keeps both together no longer than the whole list, compressed or not.
 func symbolShare(members uint32) int { return int(max(fewestSymbols, min(members, swim.MaxMembers)/2)) }
 
 func (r *Reconciler) viewSize() uint32 { return uint32(r.table.Live()) }
 
-// Hello begins the dialer's side.
+// Hello initializes x for the dialer, and returns the first message.
 func (r *Reconciler) Hello(x *DeltaSync) swim.SyncStep {
 	*x = DeltaSync{said: wire.SyncHello}
 	ask := min(max(2*r.rounds.differed, fewestSymbols), maxFirstSymbols)
@@ -66,8 +74,9 @@ func (r *Reconciler) Hello(x *DeltaSync) swim.SyncStep {
 	return swim.SyncStep{Sync: hello, Cluster: r.cluster}
 }
 
-// AnsweredWithTable ends the dialer's side, because the listener has answered the hello with a table of that many
-// entries. The listener has learned nothing then. If it lacks many members, it may have restarted, and needs this node's table now.
+// AnsweredWithTable handles a peer that cannot sync only differences, and has answered with its
+// whole list of entries members. It has received none from this node. If its list is much shorter
+// than this node's, it may have restarted, so whole lists are exchanged at once.
 func (r *Reconciler) AnsweredWithTable(x *DeltaSync, entries int) {
 	x.Ended = swim.WholeTable
 	if entries < r.table.Live()-r.table.Live()/lackingShare {
@@ -75,9 +84,10 @@ func (r *Reconciler) AnsweredWithTable(x *DeltaSync, entries int) {
 	}
 }
 
-// Respond handles a message of the other side, and returns the next turn of this one. cluster is
-// from the header of the message. Respond overwrites in.Symbols. The caller merges the states
-// of a give or a last afterwards, with Origin.Partial. The only error is wire.ErrSync.
+// Respond handles one message of a sync of differences, and returns the reply. cluster is the
+// cluster ids from the message's header. Respond overwrites in.Symbols. After a SyncGive or
+// SyncLast, the caller merges the message's states, with Origin.Partial. The only error is
+// wire.ErrSync.
 func (r *Reconciler) Respond(exchange *DeltaSync, in *wire.Sync, cluster []byte) (out swim.SyncStep, err error) {
 	if !exchange.expects(in) {
 		return out, wire.ErrSync
@@ -138,13 +148,16 @@ func (x *DeltaSync) expects(in *wire.Sync) bool {
 	return false
 }
 
-// maySend reports whether the listener may answer with n further symbols.
+// maySend reports whether the listener may send n more symbols (units of its member list's
+// summary).
 func (x *DeltaSync) maySend(n int) bool {
 	return n != 0 && n <= wire.MaxSymbols && x.symbols+n <= x.share
 }
 
-// answerHello returns equal or symbols. It sends no symbols if the sizes of the views differ too much. Nor does
-// it if the dialer may belong to another cluster, because only whole tables can tell: see Core.MayMerge.
+// answerHello answers the first message of a sync of differences. It says that the member lists are
+// equal, or sends a summary of this node's list. An empty summary makes the dialer exchange whole
+// lists instead. It is sent if the sizes differ too much, or if the dialer may belong to another
+// cluster, which Core.MayMerge can decide only from a whole list.
 func (r *Reconciler) answerHello(x *DeltaSync, in *wire.Sync, cluster []byte) (out swim.SyncStep) {
 	ids := swim.ReceivedIDs(cluster)
 	bothHaveIDs := len(ids) > 0 && len(r.cluster) > 0
@@ -167,14 +180,16 @@ func (r *Reconciler) answerHello(x *DeltaSync, in *wire.Sync, cluster []byte) (o
 	return out
 }
 
-// symbolsStep sends the first n symbols. It repeats those of an earlier answer, because the view may have changed since.
+// symbolsStep returns a message with a summary of the member list, n symbols long. It always starts
+// at the first symbol, because the list may have changed since an earlier answer.
 func (r *Reconciler) symbolsStep(x *DeltaSync, n int) swim.SyncStep {
 	x.symbols += n
 	x.latest = n
 	return swim.SyncStep{Sync: wire.Sync{Kind: wire.SyncSymbols, Members: r.viewSize(), Symbols: slices.Clone(r.table.Symbols(n))}}
 }
 
-// findDifference handles the listener's symbols.
+// findDifference works out from the listener's summary of its member list which members differ. It
+// replies with this node's states of those members, or asks for a longer summary.
 func (r *Reconciler) findDifference(x *DeltaSync, in *wire.Sync) (out swim.SyncStep) {
 	if x.said == wire.SyncHello {
 		x.share = symbolShare(in.Members)
@@ -193,7 +208,7 @@ func (r *Reconciler) findDifference(x *DeltaSync, in *wire.Sync) (out swim.SyncS
 	return swim.SyncStep{Sync: wire.Sync{Kind: wire.SyncGive, Ranks: ranks}, Entries: r.entriesAt(ranks)}
 }
 
-// ranksOf returns the ranks of the members in a difference, sorted and each once.
+// ranksOf returns the name hashes of the differing members, sorted and without duplicates.
 func ranksOf(elements []uint64) []uint32 {
 	ranks := make([]uint32, len(elements))
 	for i, e := range elements {
@@ -203,8 +218,9 @@ func ranksOf(elements []uint64) []uint32 {
 	return slices.Compact(ranks)
 }
 
-// askForMore follows received symbols that were too few for a difference of about that many
-// elements. It ends the comparison if the listener may not send enough symbols.
+// askForMore requests a longer summary of the listener's member list, because the received one was
+// too short to find the differences. about is their estimated number. The sync ends if the listener
+// may not send enough.
 func (x *DeltaSync) askForMore(received, about int) swim.SyncStep {
 	wanted := max(sketch.Needed(about), 2*received)
 	ask := min(wanted, x.share-x.symbols, wire.MaxSymbols)
@@ -217,7 +233,8 @@ func (x *DeltaSync) askForMore(received, about int) swim.SyncStep {
 	return swim.SyncStep{Sync: wire.Sync{Kind: wire.SyncMore, Ask: uint16(ask)}}
 }
 
-// entriesAt returns the members whose rank is in ranks. It returns a tombstone as a dead member.
+// entriesAt returns the members whose name hash is in ranks. A member that was recently removed
+// from the list is returned as dead.
 func (r *Reconciler) entriesAt(ranks []uint32) (entries []swim.Entry) {
 	for _, rank := range ranks {
 		for m := range r.table.WithRank(rank) {
@@ -231,13 +248,15 @@ func (r *Reconciler) entriesAt(ranks []uint32) (entries []swim.Entry) {
 	return entries
 }
 
-// MaxShownRecords is how many records MayShowRecord allows in a second. The other node chooses their bytes.
+// MaxShownRecords limits how often per second this node sends a member a conflicting record about
+// it, so that it can refute. A limit is needed because another node chooses the content.
 const (
 	MaxShownRecords = 4
 	shownInterval   = time.Second / MaxShownRecords
 )
 
-// MayShowRecord reports whether a member may be sent another node's record of it, and counts that.
+// MayShowRecord reports whether this node may now send a member a conflicting record of that
+// member, so that it can refute. If so, it counts the record against the rate limit.
 func (r *Reconciler) MayShowRecord(now time.Time) bool {
 	return r.recordsShown.Take(now, shownInterval, (MaxShownRecords-1)*shownInterval)
 }

@@ -1,7 +1,8 @@
-// Package reconcile decides when a node exchanges tables with another, and finds the members in which two
-// tables differ. Such an exchange is a push/pull. It carries whole tables, or it is a comparison, which carries
-// only the difference. A round is the push/pulls that a node begins at one time. A tombstone is what remains of a
-// member that was removed from the table. The core chooses the partners, and merges what they send.
+// Package reconcile decides when a node runs a push/pull, and finds the members in which two member
+// lists differ. A push/pull carries either the whole lists, or only their differences, which is
+// called a delta sync. A round is the push/pulls that a node begins at one time. A node's view is
+// its set of alive and suspect members. A tombstone is what remains of a member that was removed
+// from the list. The core chooses the peers, and merges what they send.
 package reconcile
 
 import (
@@ -14,22 +15,22 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
 
-// Reconciler holds what the exchanges of one node depend on.
+// Reconciler holds one node's state for scheduling and running push/pulls.
 type Reconciler struct {
 	p     *swim.Params
-	table *table.Table // its members are only read
+	table *table.Table // read-only, except for its cached summary for syncs
 	rng   *rand.Rand
 
 	Stale Stale
 
 	rounds
 	mismatch      mismatch
-	repairAt      time.Time // see UserStateSyncDue; zero if no exchange is planned
+	repairAt      time.Time // when UserStateSyncDue next exchanges the user state, or zero
 	cluster       swim.ClusterIDs
-	tombstones    map[uint32]tombstone // by rank
-	tablesSent    rate.Limiter         // see Refers
-	recordsShown  rate.Limiter         // see MayShowRecord
-	futileRepairs rate.Limiter         // see Differs
+	tombstones    map[uint32]tombstone // by table.ShortRank of the name
+	tablesSent    rate.Limiter         // limits the member lists sent to joining nodes
+	recordsShown  rate.Limiter         // the limit of MayShowRecord
+	futileRepairs rate.Limiter         // limits fruitless syncs after a checksum mismatch
 }
 
 // New returns a Reconciler without a cluster id.
@@ -40,8 +41,8 @@ func New(p *swim.Params, members *table.Table, rng *rand.Rand) Reconciler {
 // ClusterIDs returns the ids of the cluster of this node.
 func (r *Reconciler) ClusterIDs() swim.ClusterIDs { return r.cluster }
 
-// SetClusterID gives this node the random id with which it begins. Without an id the core
-// acts as nodes of other implementations do.
+// SetClusterID gives this node the random id with which it begins. Without an id the core behaves
+// like a node of another implementation.
 func (r *Reconciler) SetClusterID(id uint64) {
 	r.cluster = nil
 	for shift := 64 - 8; shift >= 0; shift -= 8 {
@@ -49,17 +50,17 @@ func (r *Reconciler) SetClusterID(id uint64) {
 	}
 }
 
-// MergeClusterIDs decides which id stays when this node merges a table. It must be called
-// before Merge. received is what the header of the push/pull contains, and entries is the
-// length of the table.
+// MergeClusterIDs decides which cluster id stays when this node merges a member list. It must be
+// called before Core.Merge. received is the ids from the header of the push/pull, and entries is
+// the length of the peer's list.
 //
-// A node that is alone takes over the id of the cluster that it joins, so the id of a
-// cluster does not change when nodes join it. Otherwise the smaller id stays. All members
-// decide in the same way, so they agree after a few push/pulls, even when several nodes
-// join each other at the same moment.
+// A node that is alone takes over the id of the cluster that it joins, so the id of a cluster does
+// not change when nodes join it. Otherwise the smaller id stays. All members decide in the same
+// way, so they agree after a few push/pulls, even when several nodes join each other at the same
+// moment.
 //
-// The result says that two clusters of several members become one. Only the nodes that exchange the first
-// tables get true.
+// The result is true if two clusters of several members each become one. Only the nodes that
+// exchange the first lists get true.
 func (r *Reconciler) MergeClusterIDs(received []byte, entries int) (two bool) {
 	mine := r.cluster
 	theirs := swim.ReceivedIDs(received)
@@ -86,17 +87,19 @@ func (r *Reconciler) MergeClusterIDs(received []byte, entries int) (two bool) {
 }
 
 const (
-	// A seed with more than ManyMembers sends its table to one newcomer in tableInterval, after a burst of tableBurst.
+	// In a cluster of more than ManyMembers, a seed rate-limits sending its member list to joining
+	// nodes: a burst of tableBurst, then one per tableInterval.
 	tableInterval = time.Second
 	tableBurst    = 5
 )
 
-// Refers reports whether this node is too busy to send its table to a newcomer. If not, it counts that table.
+// Refers reports whether this node is too busy to send its list to a joining node, and should refer
+// it to another member. If not, it counts the list against the rate limit.
 func (r *Reconciler) Refers(now time.Time) bool {
 	return r.table.Live() > swim.ManyMembers && !r.tablesSent.Take(now, tableInterval, (tableBurst-1)*tableInterval)
 }
 
-// Check adds the invariants that do not hold.
+// Check adds a violation to broken if there are too many tombstones or cluster ids.
 func (r *Reconciler) Check(broken *swim.Violations) {
 	if len(r.tombstones) > maxTombstones {
 		broken.Add("%d tombstones", len(r.tombstones))

@@ -6,19 +6,23 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Gossip to a member that has just been cut off is lost. If a large share is cut off together, a broadcast can miss a
-// healthy member, and the next regular round may be minutes away. So if the user state repairs broadcasts, a node
-// exchanges it with a random member every few seconds while many are suspect, or dead and still get gossip.
+// Gossip to a member that has just been cut off is lost. If many are cut off together, a broadcast
+// can miss a healthy member, and the next regular push/pull may be minutes away. So if the user
+// state can recover missed broadcasts (Params.StateRepairs), a node exchanges it with a random
+// member every few seconds while many members are suspect or recently dead.
 
 const (
-	// With fewer than one such member in repairShare, gossip misses hardly more members than without any.
+	// The user state is exchanged more often while at least one member in repairShare is suspect or
+	// dead. Below that, gossip misses hardly more members than usual.
 	repairShare = 10
 
-	// The pauses last between a PushPullInterval divided by repairSpeedup, and twice that: 3.75 to 7.5 s in a LAN.
+	// While many members are failing, the user state is exchanged every one to two times
+	// PushPullInterval/repairSpeedup: 3.75 to 7.5 s in a LAN.
 	repairSpeedup = 8
 )
 
-// UserStateSyncDue is called in each ProbeInterval, and reports whether this node begins such an exchange now.
+// UserStateSyncDue is called in each ProbeInterval, and reports whether this node should exchange its
+// user state with a random member now.
 func (r *Reconciler) UserStateSyncDue(now time.Time) bool {
 	if !r.p.StateRepairs || r.p.PushPullInterval <= 0 {
 		return false

@@ -9,17 +9,19 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
 
-// Stale holds the members of which this node has had no sign since it lost touch with its cluster.
+// Stale holds the stale members: those of which this node has had no sign since it lost touch with
+// its cluster. They may have died meanwhile, so the core pings them, and does not pass them on as
+// alive.
 type Stale struct {
 	p     *swim.Params
 	table *table.Table // only read
 	rng   *rand.Rand
 
 	outOfTouch bool
-	answered   bool      // a member has answered such a ping since all became stale
-	synced     time.Time // when the last push/pull that this node began has succeeded
+	answered   bool      // a member has answered a ping since this node lost touch
+	synced     time.Time // when a push/pull that this node began last succeeded
 	names      map[string]bool
-	pings      []*stalePing          // without an answer, the oldest first
+	pings      []*stalePing          // unanswered pings, oldest first
 	pingTo     map[string]*stalePing // the same, by the member's name
 }
 
@@ -29,10 +31,13 @@ type stalePing struct {
 	sent time.Time
 }
 
-// maxStalePings bounds the pings without an answer, because their acks must fit into the buffer of a socket.
+// maxStalePings bounds the pings without an answer, because their acks must fit into the buffer of
+// a socket.
 const maxStalePings = 1024
 
-// Observe makes all members stale when this node loses touch. It reports whether the node has just regained it.
+// Observe records whether this node is out of touch with its cluster. When that begins, it marks
+// all members as stale: they may die unnoticed. It reports whether the node has just regained
+// contact.
 func (s *Stale) Observe(now time.Time, outOfTouch bool) (returned bool) {
 	was := s.outOfTouch
 	s.outOfTouch = outOfTouch
@@ -46,7 +51,7 @@ func (s *Stale) Observe(now time.Time, outOfTouch bool) (returned bool) {
 	return returned
 }
 
-// markAll makes all other living members stale.
+// markAll marks all other alive and suspect members as stale.
 func (s *Stale) markAll() {
 	s.names = map[string]bool{}
 	s.answered = false
@@ -67,20 +72,23 @@ func (s *Stale) dropLostPings(now time.Time) {
 	}
 }
 
-// Has reports whether a member is stale.
+// Has reports whether this node has had no sign of that member since it lost touch with the
+// cluster.
 func (s *Stale) Has(name string) bool { return s.names[name] }
 
-// Len returns the number of stale members.
+// Len returns how many members have given no sign since this node lost touch with the cluster.
 func (s *Stale) Len() int { return len(s.names) }
 
-// HeardOf follows another node's message that a member is alive. That node may be cut off together with this one.
+// HeardOf handles another node's message that a member is alive. It is ignored while this node is
+// out of touch, because the sender may be cut off too.
 func (s *Stale) HeardOf(name string) {
 	if !s.outOfTouch {
 		s.Remove(name)
 	}
 }
 
-// Remove follows the answer of a member, or its end. A ping to that member stays, because its ack still counts for Answered.
+// Remove stops checking whether a member is still alive, because it has answered, died or left. A
+// pending ping to it is kept, because the ack would still show that UDP works.
 func (s *Stale) Remove(name string) {
 	delete(s.names, name)
 	if len(s.names) == 0 {
@@ -90,7 +98,8 @@ func (s *Stale) Remove(name string) {
 	}
 }
 
-// Ask returns the number for a ping to a stale member, unless an earlier one may still be answered.
+// Ask returns the sequence number for a ping that checks whether a member is still alive. ok is
+// false if an earlier ping may still be answered, or too many pings are pending.
 func (s *Stale) Ask(now time.Time, name string) (seq uint32, ok bool) {
 	ping := s.pingTo[name]
 	switch {
@@ -109,7 +118,7 @@ func (s *Stale) Ask(now time.Time, name string) (seq uint32, ok bool) {
 	return ping.seq, true
 }
 
-// Acked handles an ack that may belong to such a ping.
+// Acked handles an ack that may answer a ping to a stale member.
 func (s *Stale) Acked(seq uint32) {
 	if i := slices.IndexFunc(s.pings, func(p *stalePing) bool { return p.seq == seq }); i >= 0 {
 		s.answered = true
@@ -125,14 +134,16 @@ func (s *Stale) takePing(i int) string {
 	return name
 }
 
-// Answered reports whether these pings work at all.
+// Answered reports whether any stale member has answered a ping, which shows that UDP works.
 func (s *Stale) Answered() bool { return s.answered }
 
-// Synced follows a push/pull. The members that it has pinged, and that are still stale, are not alive
-// in the list that the other node has sent.
+// Synced records a successful push/pull. NextSilent waits for one, because the peer may know that a
+// silent member is alive.
 func (s *Stale) Synced(now time.Time) { s.synced = now }
 
-// NextSilent returns, once, such a member that has not answered its ping in time.
+// NextSilent returns a member that has probably died while this node was out of touch. It has not
+// answered its ping in time, and no push/pull since has listed it as alive. Each member is returned
+// once.
 func (s *Stale) NextSilent(now time.Time) (name string, ok bool) {
 	for !s.outOfTouch && len(s.pings) > 0 {
 		if sent := s.pings[0].sent; sent.After(s.synced) || now.Sub(sent) < s.p.ProbeTimeout {

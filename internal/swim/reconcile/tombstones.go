@@ -9,28 +9,31 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node that has missed a death still lists the member when all others have reaped it. To the others, the
-// member's record would look like that of a newcomer, and the member would come back. So a node remembers the
-// names that it has reaped, and those that were gone when it joined.
-// In a comparison it does not take such a record, and answers that the member is
-// dead. The other node then suspects the member. If the member lives, it refutes with a higher incarnation,
-// which counts.
+// Tombstones keep a dead member from coming back. A node that has missed a death still lists the
+// member after all others have reaped (removed) it, and they would accept its record as that of a
+// new member. So a node remembers the names that it has reaped, and those that were gone when it
+// joined. In a delta sync it refuses such a record, and answers that the member is dead. The peer
+// then suspects the member. If the member is alive, it refutes with a higher incarnation, which
+// overrides the tombstone.
 
-// tombstone is what remains of a member that was reaped.
+// tombstone remembers a member that was removed from the list, so that an outdated record cannot
+// bring it back.
 type tombstone struct {
 	name        string
 	incarnation uint32
-	reaped      time.Duration // since the epoch of the table
+	reaped      time.Duration // when it was reaped, counted from the table's epoch
 }
 
-// A node keeps up to maxTombstones tombstones. The first regular round after tombstoneTime removes a tombstone.
+// A node remembers up to maxTombstones removed members. It forgets each at the first periodic
+// push/pull after tombstoneTime.
 const (
 	maxTombstones = 4096
 	tombstoneTime = 10 * time.Minute
 )
 
-// AddTombstone remembers a member that is gone, and is not or no longer in the table, if there is room.
-// Only regular rounds forget tombstones, so a node without push/pulls keeps none.
+// AddTombstone remembers a dead or left member that is not in the member list, unless there are
+// maxTombstones already. It does nothing if periodic push/pulls are off, because only they expire
+// these entries.
 func (r *Reconciler) AddTombstone(now time.Time, name string, incarnation uint32) {
 	if r.p.PushPullInterval <= 0 || len(name) > swim.MaxNameLen || len(r.tombstones) == maxTombstones {
 		return
@@ -41,14 +44,16 @@ func (r *Reconciler) AddTombstone(now time.Time, name string, incarnation uint32
 	r.tombstones[table.ShortRank(name)] = tombstone{name, incarnation, now.Sub(r.table.Epoch())}
 }
 
-// HasTombstone reports whether a member of that name was reaped at that incarnation or a later one.
+// HasTombstone reports whether a member of that name was removed from the list at that incarnation
+// or a later one.
 func (r *Reconciler) HasTombstone(name []byte, incarnation uint32) bool {
 	g, ok := r.tombstones[table.ShortRank(string(name))]
 	return ok && g.name == string(name) && incarnation <= g.incarnation
 }
 
-// ObserveReturn forgets all tombstones if a newcomer is a member that was buried. A partition may have healed, or many
-// members restart, and each of them would have to refute.
+// ObserveReturn is called for the alive message of a new member. If this node remembers removing
+// that member, it forgets all removed members. A partition may have healed, or many may be
+// restarting, and each would otherwise have to refute its death.
 func (r *Reconciler) ObserveReturn(a *wire.Alive) {
 	if r.tombstones != nil && r.HasTombstone(a.Node, a.Incarnation) {
 		r.tombstones = nil

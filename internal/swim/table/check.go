@@ -7,7 +7,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Check adds the invariants of the table that do not hold.
+// Check adds a violation to broken for each invariant of the table that does not hold.
 func (t *Table) Check(broken *swim.Violations) {
 	counts := t.checkMembers(broken)
 	t.checkGone(broken, counts)
@@ -50,7 +50,8 @@ func (t *Table) checkGone(broken *swim.Violations, counts [4]int) {
 	}
 }
 
-// checkIndexes checks that the names, the ranks and the sketch cover the members.
+// checkIndexes checks that the name index, the sorted order and the cached summary match the
+// members.
 func (t *Table) checkIndexes(broken *swim.Violations) {
 	names := 0
 	for _, slot := range t.names.slots {

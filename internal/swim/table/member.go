@@ -9,39 +9,40 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Member is what a node knows about one member, or about itself. A table may hold very many, so a member
-// takes 48 bytes: the next larger size that Go allocates is 64. With a type parameter for Local, the table and
-// the parts that use it would be compiled again for each package that imports the library.
+// Member is what a node knows about one member, or about itself. A table may hold very many, so a
+// Member must stay within 48 bytes: the next larger size that Go allocates is 64. Local is not a
+// type parameter, because the table and its users would then be compiled again for each package
+// that imports the library.
 type Member struct {
-	node        *swim.Record // only Set replaces it, so counts, zones and sketch cannot fall behind
+	node        *swim.Record // replace it only with Set, which updates the table's caches
 	incarnation uint32
-	rank        uint32        // ShortRank of its name
-	since       time.Duration // from the epoch to the last change of its state
+	rank        uint32        // hash of its name (ShortRank)
+	since       time.Duration // when its state last changed, counted from the table's epoch
 	RTT         RoundTrip
-	Update      *transmit.Entry[Update] // what waits to be gossiped about the member, or nil
+	Update      *transmit.Entry[Update] // the queued gossip about the member, or nil
 	Local       *Local                  // nil for most members
 }
 
-// Local holds what only the user of the table understands, such as a probe or a suspicion.
+// Local holds the core's own data about a member, such as a probe or a suspicion.
 type Local struct{ Value any }
 
-// Update is one statement about a member. The message is encoded when it is sent. That
-// takes some ten nanoseconds, and the encoded message would take three times the memory
-// for as long as it waits. A queue entry with an Update takes 64 bytes.
+// Update is a queued alive, suspect or dead message about a member. It is encoded only when it is
+// sent, which takes some ten nanoseconds. An encoded message would take three times the memory in
+// the queue. A queue entry takes 64 bytes.
 type Update struct {
 	About        *Member // its record is encoded when the update is sent
-	From         *string // the accuser, for suspect and dead
+	From         *string // for suspect and dead: the name of the message's author
 	Incarnation  uint32
 	Kind         wire.Type // alive, suspect or dead
-	Witness      bool      // for suspect and dead: the accuser is a witness of a crash
-	ForNewMember bool      // for alive: see wire.ForNewMember
+	Witness      bool      // for suspect and dead: the author has itself detected a crash
+	ForNewMember bool      // for alive: omit a signature that needs prior knowledge of the member
 	Class        Class
 }
 
-// Class says which updates go first under load. Package gossip has the values.
+// Class is the priority of an update during heavy churn. Package gossip has the values.
 type Class uint8
 
-// Record returns the present record. It is replaced with every change, and never modified.
+// Record returns the member's current record. A record is never modified: each change replaces it.
 func (m *Member) Record() *swim.Record { return m.node }
 
 func (m *Member) Name() string            { return m.node.Name }
@@ -81,7 +82,8 @@ func (r *RoundTrip) Observe(rtt time.Duration) {
 // Average returns the mean, or 0 if nothing was measured.
 func (r RoundTrip) Average() time.Duration { return time.Duration(r.Mean) * time.Microsecond }
 
-// Timeout returns after how long an answer is late. A healthy member hardly ever is.
+// Timeout returns after how long an ack is late: the mean plus four deviations. A healthy member
+// hardly ever takes longer.
 func (r RoundTrip) Timeout() time.Duration {
 	return r.Average() + 4*time.Duration(r.Deviation)*time.Microsecond
 }

@@ -25,14 +25,14 @@ const (
 
 const _ = uint(indexMask - swim.MaxMembers) // does not compile unless every index fits
 
-// find returns the member with that name, or nil. all are the members indexed.
+// find returns the member with that name, or nil. all is the list that the index refers to.
 func (x *nameIndex) find(name []byte, all []*Member) *Member {
 	if len(x.slots) == 0 {
 		return nil
 	}
 	hash := x.hash(name)
 	for at := x.home(hash); x.slots[at] != 0; at = x.next(at) {
-		// Of the other names only one in 8192 has the same tag.
+		// Compare the hash bits in the slot first, which rules out all but one in 8192 other names.
 		if slot := x.slots[at]; slot&^indexMask == tagOf(hash) {
 			if m := all[slot&indexMask-1]; m.node.Name == string(name) {
 				return m
@@ -42,10 +42,10 @@ func (x *nameIndex) find(name []byte, all []*Member) *Member {
 	return nil
 }
 
-// add indexes the last of all members. The others are indexed already.
+// add puts the last member of all into the index, which already holds the others.
 func (x *nameIndex) add(all []*Member) {
 	last := len(all) - 1
-	// In a fuller table the search for an unknown name would take long.
+	// Grow when 80 % of the slots are used, or the search for an unknown name would take long.
 	if len(all) > len(x.slots)/5*4 {
 		x.rebuild(len(all)+len(all)/4+8, all[:last])
 	}
@@ -66,8 +66,8 @@ func (x *nameIndex) indexOf(m *Member, all []*Member) uint32 {
 	return x.slots[x.slotOf(m, all)]&indexMask - 1
 }
 
-// remove frees the slot of m. It indexes the members in the following slots anew, because a
-// search ends at a free slot.
+// remove frees the slot of m. It reinserts the members in the following slots, because a search
+// ends at a free slot.
 func (x *nameIndex) remove(m *Member, all []*Member) {
 	at := x.slotOf(m, all)
 	x.slots[at] = 0
@@ -78,8 +78,8 @@ func (x *nameIndex) remove(m *Member, all []*Member) {
 	}
 }
 
-// renumber follows a change of indexes: numbers has the new index + 1 for each old index + 1, and 0
-// for 0.
+// renumber updates the slots after members have moved in the list. numbers[old index + 1] is the
+// new index + 1, and numbers[0] is 0.
 func (x *nameIndex) renumber(numbers []uint32) {
 	for at, slot := range x.slots {
 		x.slots[at] = slot&^indexMask | numbers[slot&indexMask]
@@ -93,7 +93,7 @@ func (x *nameIndex) reserve(n int, all []*Member) {
 	}
 }
 
-// rebuild indexes all members anew, with room for n.
+// rebuild recreates the index of all members, with room for n.
 func (x *nameIndex) rebuild(n int, all []*Member) {
 	if x.slots == nil {
 		x.seed = maphash.MakeSeed()
@@ -116,7 +116,7 @@ func (x *nameIndex) hash(name []byte) uint32 { return uint32(maphash.Bytes(x.see
 
 func (x *nameIndex) hashOf(m *Member) uint32 { return x.hash(wire.Bytes(m.node.Name)) }
 
-// home returns the slot where the search for a hash begins, for any number of slots.
+// home returns the slot where the search for a hash begins.
 func (x *nameIndex) home(hash uint32) int {
 	return int(uint64(hash) * uint64(len(x.slots)) >> 32)
 }

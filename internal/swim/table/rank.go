@@ -9,15 +9,16 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// byRank returns the indexes of all members in the order of their ranks. This order is the
-// same at every node and looks random. The order of names would not do, because names
-// often follow racks and roles. byRank also sorts the newcomers since the last call.
-// Sorting each one when it comes would move half of a large table every time.
+// byRank returns the indexes of all members, ordered by rank (a hash of the name). This order is
+// the same at every node and looks random. Ordering by name would not do, because names often
+// follow racks and roles. New members are sorted in only here, because doing that at each insertion
+// would move half of a large table.
 func (t *Table) byRank() []uint32 {
 	if t.sorted == len(t.ranked) {
 		return t.ranked
 	}
-	// With the rank above the index, sorting reads no members, except those with equal ranks.
+	// Pack the rank and the index into one number, so that sorting reads a member only if ranks are
+	// equal.
 	fresh := make([]uint64, 0, len(t.ranked)-t.sorted)
 	for _, index := range t.ranked[t.sorted:] {
 		fresh = append(fresh, uint64(t.all[index].rank)<<32|uint64(index))
@@ -28,8 +29,8 @@ func (t *Table) byRank() []uint32 {
 		}
 		return compareRanks(t.all[uint32(a)], t.all[uint32(b)])
 	})
-	// Merge from the end, where the free space is. The step of each search doubles,
-	// because there may be a few newcomers or very many.
+	// Merge the new members into the sorted part from the end, where the free space is. Find each
+	// position by exponential search, which is quick for both few and many new members.
 	for old := t.sorted; len(fresh) > 0; {
 		last := len(fresh) - 1
 		index := uint32(fresh[last])
@@ -50,23 +51,24 @@ func (t *Table) byRank() []uint32 {
 	return t.ranked
 }
 
-// Position returns how many members come before m in the order of ranks.
+// Position returns how many members come before m when they are ordered by name hash.
 func (t *Table) Position(m *Member) int {
 	i, _ := t.search(t.byRank(), m)
 	return i
 }
 
-// At returns the member at a Position, counted round and round. Own applies as it does to All.
+// At returns the member at a Position, modulo the number of members. The caller must call Own
+// before it changes or keeps the result.
 func (t *Table) At(position int) *Member { return t.all[t.byRank()[position%len(t.all)]] }
 
-// After returns the member that is distance positions behind m in the order of ranks. The
-// first member follows the last one. m must be in the table.
+// After returns the member that is distance positions after m, with the members ordered by name
+// hash. The first member follows the last one. m must be in the table.
 func (t *Table) After(m *Member, distance int) *Member {
 	return t.Own(t.At(t.Position(m) + distance))
 }
 
-// PresentAfter is After, but does not count members that are gone. m may be gone. At least
-// one member must be alive or suspect.
+// PresentAfter is like After, but skips dead and left members. m itself may be one. At least one
+// member must be alive or suspect.
 func (t *Table) PresentAfter(m *Member, distance int) *Member {
 	order := t.byRank()
 	i, _ := t.search(order, m)
@@ -74,14 +76,14 @@ func (t *Table) PresentAfter(m *Member, distance int) *Member {
 	if isGone {
 		distance--
 	}
-	// The wanted member has k present members before it, and j that are gone. gone[j] is the
-	// first one that comes after order[k+j].
+	// k alive or suspect members come before the wanted one. Find j, the number of dead or left
+	// members before it: the smallest j for which gone[j] comes after order[k+j].
 	k := (i - goneBefore + distance) % t.Live()
 	j := sort.Search(len(t.gone), func(j int) bool { return compareRanks(t.all[t.gone[j]], t.all[order[k+j]]) > 0 })
 	return t.Own(t.all[order[k+j]])
 }
 
-// WithRank iterates over the members, present or gone, for which the upper half of RankOf is prefix.
+// WithRank iterates over the members, in any state, whose 32-bit name hash (ShortRank) is prefix.
 // No member may be inserted or removed meanwhile.
 func (t *Table) WithRank(prefix uint32) iter.Seq[*Member] {
 	return func(yield func(*Member) bool) {
@@ -93,13 +95,13 @@ func (t *Table) WithRank(prefix uint32) iter.Seq[*Member] {
 	}
 }
 
-// search returns the index at which m is, or would be, in a list in the order of ranks.
+// search returns the index at which m is, or would be, in a list that is ordered by name hash.
 func (t *Table) search(order []uint32, m *Member) (i int, found bool) {
 	return slices.BinarySearchFunc(order, m, func(index uint32, m *Member) int { return compareRanks(t.all[index], m) })
 }
 
-// compareRanks orders members by RankOf, and by name if that is equal. It hashes names only if
-// the upper halves of the ranks are equal.
+// compareRanks orders members by the 64-bit hash of their names, and then by name. It computes that
+// hash only if the stored upper 32 bits are equal.
 func compareRanks(a, b *Member) int {
 	if a.rank != b.rank || a == b {
 		return cmp.Compare(a.rank, b.rank)
@@ -117,5 +119,5 @@ func RankOf(name string) uint64 {
 	return h
 }
 
-// ShortRank returns the upper half of RankOf, which is Member.rank.
+// ShortRank returns a 32-bit hash of a name: the upper half of RankOf.
 func ShortRank(name string) uint32 { return uint32(RankOf(name) >> 32) }

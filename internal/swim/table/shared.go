@@ -7,19 +7,20 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// SharedMembers is for simulations: it holds the members of a cluster once for all its cores. Each table points
-// to the shared members, and copies one when it hands it out: see Table.Own. So a member takes 17
-// bytes in each table instead of 65, and 10,000 cores fit into 2 GB. All cores must run in one goroutine.
+// SharedMembers saves memory in simulations: it holds the members of a cluster once for all
+// simulated nodes (cores). Each table points to the shared members, and Table.Own copies one before
+// it can be changed. So a member takes 17 bytes in each table instead of 65, and 10,000 cores fit
+// into 2 GB. All cores must run in one goroutine.
 type SharedMembers struct {
 	table   Table
-	mark    *Local   // the Local of each shared member
-	intact  []Member // what the shared members were at first
-	numbers []uint32 // memory of Share
-	copies  []copied // since the last EndStep
+	mark    *Local   // marks a member as shared: the Local of each shared member
+	intact  []Member // the initial values of the shared members, for Intact
+	numbers []uint32 // reused buffer of Share
+	copies  []copied // the copies made since the last EndStep
 
-	// For Lend.
-	running *Loan               // the loan whose differences are in the lists of table, or nil
-	orders  map[string][]uint32 // Table.ranked, by the names of the newcomers in it
+	// These fields are only used with Lend.
+	running *Loan               // the node whose changes table now holds, or nil
+	orders  map[string][]uint32 // shared values of Table.ranked, by the names of added members
 }
 
 type copied struct {
@@ -30,7 +31,8 @@ type copied struct {
 // sharedRoom is how many members can join before the lists of each table have to grow.
 const sharedRoom = 64
 
-// NewSharedMembers returns a crowd of members that are alive at incarnation 1. No other member may have mark as its Local.
+// NewSharedMembers returns shared members that are alive at incarnation 1. No other member may have
+// mark as its Local.
 func NewSharedMembers(now time.Time, members []*swim.Record, mark *Local) *SharedMembers {
 	cr := &SharedMembers{mark: mark}
 	cr.table.Reserve(len(members) + sharedRoom)
@@ -45,14 +47,15 @@ func NewSharedMembers(now time.Time, members []*swim.Record, mark *Local) *Share
 	return cr
 }
 
-// Share adds the other members of the crowd to t. t must hold one member of the crowd, which was inserted
-// when the crowd was made.
+// Share adds the shared members to t. t must hold only its own node, which must be one of the
+// shared members, inserted at the time that NewSharedMembers was given.
 func (cr *SharedMembers) Share(t *Table) {
 	from := &cr.table
 	self := int(from.names.indexOf(from.Named(t.all[0].Name()), from.all))
 	t.Reserve(cap(from.all))
 	t.all = append(append(t.all, from.all[:self]...), from.all[self+1:]...)
-	// This node has the first index in its own table. numbers is as in RemoveGone.
+	// This node has the first index in its own table, so the members before it move up by one.
+	// numbers maps each old index + 1 to the new index + 1.
 	numbers := cr.numbers
 	for index := range uint32(len(t.all)) {
 		numbers[index+1] = index + 1
@@ -74,7 +77,7 @@ func (cr *SharedMembers) Share(t *Table) {
 	t.sketch = slices.Clone(from.sketch)
 }
 
-// copyFor replaces m in t by a copy if m is shared, and returns what t has then.
+// copyFor replaces m in t by a copy if m is shared, and returns the member that t now holds.
 func (cr *SharedMembers) copyFor(t *Table, m *Member) *Member {
 	if m == nil || m.Local != cr.mark {
 		return m
@@ -91,9 +94,10 @@ func (cr *SharedMembers) copyFor(t *Table, m *Member) *Member {
 	return &own
 }
 
-// EndStep must be called after each step of a core. stream says that the step has handled a stream. A
-// push/pull looks up every member and keeps no pointer to those that it does not change. So after such a
-// step, the table shares these members again.
+// EndStep frees needless copies of shared members. Call it after each input that a simulated node
+// has handled. stream means that the input came over TCP. A push/pull copies every member by
+// looking it up, but keeps no pointer to unchanged ones. So those copies can be replaced by the
+// shared members again.
 func (cr *SharedMembers) EndStep(stream bool) {
 	if stream && len(cr.copies) > sharedRoom {
 		for _, c := range cr.copies {
@@ -108,35 +112,37 @@ func (cr *SharedMembers) EndStep(stream bool) {
 	cr.copies = cr.copies[:0]
 }
 
-// Intact reports whether no core has changed a shared member. If it returns false, a call of
-// Table.Own is missing. A core with a Loan must be resumed afterwards.
+// Intact reports whether no simulated node has changed a shared member. If it returns false, a call
+// of Table.Own is missing. Afterwards, a node with a Loan needs Resume before it runs.
 func (cr *SharedMembers) Intact() bool {
 	cr.suspend()
 	return slices.EqualFunc(cr.table.all, cr.intact, func(m *Member, was Member) bool { return *m == was })
 }
 
-// Loan is for simulations that are too large for Share: a core borrows the lists of a Crowd too, and
-// keeps only its differences from them. So 100,000 cores with tables of 100,000 fit into a few GB.
+// Loan is for simulations that are too large for Share: a core also borrows the lists and indexes
+// of SharedMembers, and keeps only its differences from them. So 100,000 cores with tables of
+// 100,000 fit into a few GB.
 //
-// Only one core runs at a time. Resume takes the differences of the last core out of the lists, and puts
-// those of the next one in. The core then runs the usual code on a complete table.
+// Only one core runs at a time. Resume takes the differences of the last core out of the lists, and
+// puts those of the next one in. The core then runs the usual code on a complete table.
 //
-// A core may add up to sharedRoom newcomers. It must not reap a member.
+// A core may add up to sharedRoom new members. It must not reap a member.
 type Loan struct {
 	shared     *SharedMembers
 	table      *Table
 	swaps      []swap
-	newMembers []*Member // the members that are not in the crowd
+	newMembers []*Member // the members that this core has added to the shared ones
 }
 
-// swap is a shared member together with the copy that one core has of it. While the core runs, the copy is
-// in the slot and other is the shared member. While the core does not run, it is the other way round.
+// swap pairs a shared member with one simulated node's copy of it. While that node runs, slot holds
+// the copy and other holds the shared member. Otherwise they are exchanged.
 type swap struct {
-	slot  **Member // in the crowd's list
+	slot  **Member // points into the shared list
 	other *Member
 }
 
-// Lend is Share with borrowed lists. The core may run until the next call of Lend or Resume.
+// Lend is like Share, but t also borrows the shared lists and indexes instead of copying them. t's
+// node may run until the next call of Lend or Resume.
 func (cr *SharedMembers) Lend(t *Table) *Loan {
 	cr.suspend()
 	own := t.all[0]
@@ -161,10 +167,11 @@ func (cr *SharedMembers) Lend(t *Table) *Loan {
 	return l
 }
 
-// Running reports whether the core may run.
+// Running reports whether the shared lists now hold this simulated node's changes, so it may run.
 func (l *Loan) Running() bool { return l.shared.running == l }
 
-// Resume lets the core run. All other cores that have borrowed from the crowd must not run until they are resumed.
+// Resume puts this simulated node's changes into the shared lists, so that it may run. Other nodes
+// must call Resume before they run again.
 func (l *Loan) Resume() {
 	if l.Running() {
 		return
@@ -187,7 +194,7 @@ func (l *Loan) swap() {
 	}
 }
 
-// suspend takes the differences of the running core out of the lists.
+// suspend takes the changes of the running simulated node out of the shared lists.
 func (cr *SharedMembers) suspend() {
 	l := cr.running
 	if l == nil {
@@ -210,9 +217,10 @@ func (cr *SharedMembers) suspend() {
 	cr.running = nil
 }
 
-// changeOrder gives the core the Table.ranked that all cores with the same newcomers share. Taking a newcomer
-// in and out at each Resume would move half of that list. The core has added the members of all[known:] to its
-// old list, which other cores still use, so changeOrder removes them there.
+// changeOrder is called when a simulated node has added the members all[known:]. It switches the
+// node to a sorted index (Table.ranked) shared by all nodes with the same added members. It also
+// removes those members from the old index, which other nodes still use. Updating a single index at
+// each Resume would move half of it every time.
 func (l *Loan) changeOrder(known int) {
 	t, key := l.table, ""
 	for _, m := range l.newMembers {

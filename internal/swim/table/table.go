@@ -1,10 +1,12 @@
-// Package table holds all members that a node knows, and finds them by name, by rank, by zone and by host.
+// Package table holds the member list: all members that a node knows. It finds them by name, by
+// rank, by zone and by host.
 //
-// A member is gone if it is dead or has left. Its index is its position in the order of insertion. Its rank is a
-// hash of its name, so the order of ranks is the same at every node. The view is the set of members that are
-// not gone, and its symbols are the sketch by which two nodes compare their views.
+// A member is gone if it is dead or has left, and present otherwise. Its index is its position in
+// the order of insertion. Its rank is a hash of its name, so the order of ranks is the same at
+// every node. The view is the set of present members. Symbols are the cells of a sketch of the
+// view, from which two nodes compute how their views differ.
 //
-// The table does not know probes or suspicions. Its user keeps these in [Member.Local].
+// The table does not know probes or suspicions. The core keeps these in [Member.Local].
 package table
 
 import (
@@ -17,25 +19,25 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Table holds all known members, the dead and left ones until they are reaped. The zero
-// value is empty. ranked and gone are lists of indexes in all: they
-// take half the memory of pointers, and the garbage collector need not scan them.
+// Table holds all known members, including the dead and left ones until they are reaped (removed).
+// The zero value is empty. ranked and gone hold indexes into all, because these take half the
+// memory of pointers, and the garbage collector need not scan them.
 type Table struct {
 	Summary
 	names  nameIndex // indexes by name
 	all    []*Member // in the order in which they were inserted
-	ranked []uint32  // order of ranks, which is the same at every node: see byRank
-	sorted int       // how many of ranked are in order; newcomers follow, unsorted
-	gone   []uint32  // the members that are dead or left, in the order of ranks
-	picked []*Member // memory of Pick
-	tags   []byte    // see FindByTag
+	ranked []uint32  // all members, ordered by name hash; read it through byRank
+	sorted int       // how many of ranked are in order; new members follow, unsorted
+	gone   []uint32  // the dead and left members, ordered by name hash
+	picked []*Member // reused buffer for the result of Pick
+	tags   []byte    // a hash of each member's host, by index; a cache for FindByTag
 
-	sketch sketch.Sketch  // read with Symbols
-	shared *SharedMembers // nil except in simulations: see Own
+	sketch sketch.Sketch  // cached summary for comparing member lists; read it with Symbols
+	shared *SharedMembers // nil except in simulations
 	zones  *zones         // nil unless the program names zones
 }
 
-// Summary is what a Table of any kind says about all its members together.
+// Summary holds a Table's member counts and start time, for code that needs no single members.
 type Summary struct {
 	counts [4]int    // members by State
 	epoch  time.Time // Member.since counts from here
@@ -47,16 +49,18 @@ func (t *Summary) Counts() [4]int { return t.counts }
 // Count returns the number of members in one State.
 func (t *Summary) Count(s swim.State) int { return t.counts[s] }
 
-// Len returns the number of members, with those that are gone.
+// Len returns the number of members, including dead and left ones.
 func (t *Summary) Len() int { return t.Live() + t.counts[swim.Dead] + t.counts[swim.Left] }
 
-// Epoch returns when the first member was inserted. A time that counts from there takes a third of the memory.
+// Epoch returns when the first member was inserted. Times are stored as a Duration since then,
+// which takes a third of the memory of a time.Time.
 func (t *Summary) Epoch() time.Time { return t.epoch }
 
 // Live returns the number of members that are alive or suspect.
 func (t *Summary) Live() int { return t.counts[swim.Alive] + t.counts[swim.Suspect] }
 
-// All returns the members in the order in which they were inserted. The caller must not change the list.
+// All returns the members in the order in which they were inserted. The caller must not change the
+// list.
 func (t *Table) All() []*Member { return t.all }
 
 // Alone reports whether no member but self is alive or suspect. self may be nil.
@@ -68,14 +72,16 @@ func (t *Table) Alone(self *Member) bool {
 	return others == 0
 }
 
-// Peek is Named for a member that the caller neither changes nor keeps: see Own.
+// Peek returns the member with that name, or nil. The caller must neither change nor keep it,
+// because in a simulation other tables may share it.
 func (t *Table) Peek(name string) *Member { return t.names.find(wire.Bytes(name), t.all) }
 
 // Find returns the member with that name, or nil.
 func (t *Table) Find(name []byte) *Member { return t.Own(t.names.find(name, t.all)) }
 
-// Own returns m, which may be nil. In a simulation with a Crowd it returns the copy that this table may
-// change. Code that takes a member from All must call Own before it changes or keeps the member.
+// Own returns a version of m that the caller may change or keep. That is m itself, except in
+// simulations, where a member that tables share is copied. Call it for members taken from All. m
+// may be nil.
 func (t *Table) Own(m *Member) *Member {
 	if t.shared != nil {
 		return t.shared.copyFor(t, m)
@@ -83,7 +89,7 @@ func (t *Table) Own(m *Member) *Member {
 	return m
 }
 
-// Named is Find for a string.
+// Named is like Find, but takes the name as a string.
 func (t *Table) Named(name string) *Member { return t.Find(wire.Bytes(name)) }
 
 // Insert adds a member whose name is not in the table.
@@ -104,7 +110,7 @@ func (t *Table) Insert(n *swim.Record, incarnation uint32, now time.Time) *Membe
 	return m
 }
 
-// Reserve makes room for n members if there is much less.
+// Reserve makes room for n members, unless the table has nearly that capacity already.
 func (t *Table) Reserve(n int) {
 	t.all = swim.Reserved(t.all, n)
 	t.ranked = swim.Reserved(t.ranked, n)
@@ -134,7 +140,8 @@ func (t *Table) Set(m *Member, n *swim.Record, now time.Time) (was *swim.Record)
 	return was
 }
 
-// Correct is Set for a state that m has had all along, so the age of the state stays.
+// Correct is like Set, but does not reset StateAge. Use it if m has really had the new state all
+// along.
 func (t *Table) Correct(m *Member, n *swim.Record) (was *swim.Record) {
 	return t.Set(m, n, t.epoch.Add(m.since))
 }
@@ -149,9 +156,9 @@ func (t *Table) StateAge(now time.Time, m *Member) time.Duration {
 	return now.Sub(t.epoch) - m.since
 }
 
-// RemoveGone removes those of the dead and left members for which drop returns true. The others
-// stay in order. It reads no member that is present, but it does renumber the lists of indexes. So
-// removing many members costs about as much as removing one.
+// RemoveGone removes the dead and left members for which drop returns true. The others stay in
+// order. Most of the work is renumbering the indexes, so removing many members costs about as much
+// as removing one.
 func (t *Table) RemoveGone(drop func(*Member) bool) {
 	var removed []uint32
 	for _, index := range t.gone {
@@ -164,7 +171,7 @@ func (t *Table) RemoveGone(drop func(*Member) bool) {
 		return
 	}
 	slices.Sort(removed)
-	few := len(removed) <= len(t.all)/32 // otherwise a new index of names costs less
+	few := len(removed) <= len(t.all)/32 // otherwise rebuilding the name index is cheaper
 	if few {
 		for _, index := range removed {
 			t.names.remove(t.all[index], t.all)
@@ -207,10 +214,10 @@ func (t *Table) RemoveGone(drop func(*Member) bool) {
 	t.sorted = sorted
 }
 
-// Pick returns up to k different members for which eligible returns true, every such set
-// with the same probability. The slice is valid until the next call. In a large table
-// Pick first tries random members, the more the larger the table is. If these are not enough, it
-// reads the whole table once (reservoir sampling), so that it finds k members even if most are dead.
+// Pick returns up to k different members for which eligible returns true, every such set with the
+// same probability. The slice is valid until the next call. In a large table Pick first tries
+// random members, with more tries in a larger table. If these are not enough, it reads the whole
+// table once (reservoir sampling), so that it finds k members even if most are dead.
 func (t *Table) Pick(k int, rng *rand.Rand, eligible func(*Member) bool) []*Member {
 	t.picked = t.picked[:0]
 	n := len(t.all)
@@ -249,7 +256,7 @@ func (t *Table) Pick(k int, rng *rand.Rand, eligible func(*Member) bool) []*Memb
 	return t.picked
 }
 
-// Lead adds m to the members of the last Pick, as the first, and returns them all.
+// Lead adds m at the front of the result of the last Pick, and returns the extended list.
 func (t *Table) Lead(m *Member) []*Member {
 	t.picked = append(t.picked, m)
 	last := len(t.picked) - 1

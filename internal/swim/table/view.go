@@ -7,16 +7,18 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The view of a node is the set of members that are alive or suspect there. A suspicion is no difference
-// between two views. For a sketch, each member is one element of 64 bits:
+// The view of a node is the set of members that it lists as alive or suspect. Two views are equal
+// even if only one of them suspects a member. In the sketch of a view, each member is one element
+// of 64 bits:
 //
 //	upper 32 bits of RankOf(name) | 29 bits of a hash of the record | 3 flags
 //
-// The upper half is Member.rank. It lets a node find the member of an element without reading its table,
-// also if it has another record of that member, or knows that the member is gone.
+// The upper half is Member.rank. It lets a node find the member of an element without reading its
+// whole table, even if it has another record of that member, or knows that the member is gone.
 
-// flagBits are the bits of an element that hold the flags 1, 32 and 64. v0.7.0 loses flags, and comparisons must
-// bring them back. A later flag must stay out, or old and new members would never find their views equal.
+// flagBits masks the bits of a member's 64-bit hash that hold FlagSeal2, FlagWires and FlagShort.
+// Syncs compare these flags in order to restore them, because hashicorp/memberlist drops them. Do
+// not add a flag, or old and new versions would never find their member lists equal.
 const flagBits = 7
 
 func (m *Member) element() uint64 {
@@ -37,15 +39,17 @@ func hashBytes(h uint64, b []byte) uint64 {
 	return h
 }
 
-// A table of keepSketchFrom members or more keeps the symbols that were asked for, and updates them with each
-// change. It rounds their number up to 1, defaultSymbols or wire.MaxSymbols, so that it seldom reads all members. A
-// smaller table keeps only the first symbol, and makes the others anew each time, in 50 µs at most.
+// Syncs compare member lists by a summary whose units are called symbols (package sketch). A table
+// of keepSketchFrom members or more caches it, and updates it with each change. The cached length
+// is rounded up to 1, defaultSymbols or wire.MaxSymbols, so that it is seldom rebuilt. A smaller
+// table caches one symbol, and recomputes the others in 50 µs at most.
 const (
 	keepSketchFrom = 256
 	defaultSymbols = 256
 )
 
-// Symbols returns the first n symbols of the view. They are valid until the table changes.
+// Symbols returns a summary of the alive and suspect members, n symbols long, from which a peer can
+// work out how its list differs. The result is valid until the table changes.
 func (t *Table) Symbols(n int) sketch.Sketch {
 	if n <= len(t.sketch) {
 		return t.sketch[:n]
@@ -63,7 +67,7 @@ func (t *Table) Symbols(n int) sketch.Sketch {
 	return t.sketch[:n]
 }
 
-// KeepSymbols makes the table update its first n symbols with each change.
+// KeepSymbols caches a summary of the member list, n symbols long, and keeps it up to date.
 func (t *Table) KeepSymbols(n int) { t.sketch = t.newSketch(n) }
 
 func (t *Table) newSketch(n int) sketch.Sketch {
@@ -76,14 +80,16 @@ func (t *Table) newSketch(n int) sketch.Sketch {
 	return s
 }
 
-// TrimSketch frees the symbols that only a large difference needs.
+// TrimSketch saves memory by cutting the cached summary of the member list to its default length. A
+// longer one is needed only to sync with a peer whose list is very different.
 func (t *Table) TrimSketch() {
 	if len(t.sketch) > defaultSymbols {
 		t.sketch = slices.Clone(t.sketch[:defaultSymbols])
 	}
 }
 
-// leaveView must be called before m changes, and enterView afterwards.
+// leaveView removes m from the cached summary of the member list. Call it before m changes, and
+// enterView afterwards.
 func (t *Table) leaveView(m *Member) {
 	if t.sketch != nil && !m.Gone() {
 		t.sketch.Remove(m.element())
@@ -105,18 +111,20 @@ func (t *Table) SetIncarnation(m *Member, incarnation uint32) {
 	}
 }
 
-// ViewHash returns a hash of the view for users. It leaves the flags out, because in a mixed cluster
-// these can differ for minutes between nodes that agree on all that users see.
+// ViewHash returns a hash of the alive and suspect members, for users. It leaves out the members'
+// feature flags. In a cluster of mixed versions, these can differ for minutes between nodes that
+// agree on all that users see.
 func (t *Table) ViewHash() uint64 { return sketch.Mix(t.Symbols(1)[0].Sum &^ flagBits) }
 
-// Checksum returns the XOR of the view's elements in 32 bits, without the flags. It is never 0.
+// Checksum returns a 32-bit XOR of the hashes of the alive and suspect members, without their
+// feature flags. It is never 0.
 func (t *Table) Checksum() uint32 {
 	sum := t.Symbols(1)[0].Sum
 	return uint32(sum>>32^sum) | flagBits
 }
 
-// Fingerprint returns a hash of the view with the flags. It includes the symbol's Check, because two equal
-// changes of flags cancel out in Sum.
+// Fingerprint returns a hash of the alive and suspect members, with their feature flags. Sum alone
+// would not do: it is an XOR, so the same flag change in two members cancels out.
 func (t *Table) Fingerprint() uint64 {
 	all := t.Symbols(1)[0]
 	return all.Sum ^ uint64(all.Check)<<32

@@ -7,11 +7,13 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// zone is a hash of the name of a zone, or 0 for none. A list of names would grow with each zone that a member claims.
-// Two zones with the same hash count as one.
+// zone is a hash of the name of a zone, or 0 for none. The names are not stored, because their list
+// would grow with each zone that any member claims. Two zones with the same hash are treated as
+// one.
 type zone uint16
 
-// staleZone is set in an entry of zones.of while the member has a record that the shell has not seen.
+// staleZone is a flag in an entry of zones.of: the member's record has changed, so its zone must be
+// determined again.
 const staleZone zone = 1 << 15
 
 func zoneNamed(name string) zone {
@@ -23,10 +25,10 @@ func zoneNamed(name string) zone {
 
 // zones holds the zones of the members of a table.
 type zones struct {
-	of    []zone   // by index; newcomers have no entry until TakeUnzoned returns them
-	stale int      // how many entries of the field above have staleZone
-	own   zone     // of this node
-	near  []uint32 // the members in that zone that are alive or suspect, in the order of ranks; empty if own is 0
+	of    []zone   // by index; new members have no entry until TakeUnzoned returns them
+	stale int      // how many entries in zones.of have staleZone set
+	own   zone     // the zone of this node
+	near  []uint32 // its zone's alive and suspect members, by name hash; empty if own is 0
 }
 
 // at returns the zone of the member at an index.
@@ -37,13 +39,13 @@ func (z *zones) at(index uint32) zone {
 	return z.of[index] &^ staleZone
 }
 
-// isNear reports whether the member at an index belongs in zones.near.
+// isNear reports whether the member at an index is alive or suspect, and in this node's zone.
 func (t *Table) isNear(index uint32) bool {
 	z := t.zones
 	return z.own != 0 && z.at(index) == z.own && !t.all[index].Gone()
 }
 
-// updateNear adds the member at an index to zones.near, or removes it.
+// updateNear adds the member at an index to the list of this node's zone, or removes it, as needed.
 func (t *Table) updateNear(index uint32) {
 	z := t.zones
 	switch i, listed := t.search(z.near, t.all[index]); {
@@ -55,7 +57,7 @@ func (t *Table) updateNear(index uint32) {
 	}
 }
 
-// findNear returns what zones.near must be.
+// findNear lists the alive and suspect members of this node's zone from scratch.
 func (t *Table) findNear() (near []uint32) {
 	for _, index := range t.byRank() {
 		if t.isNear(index) {
@@ -65,7 +67,8 @@ func (t *Table) findNear() (near []uint32) {
 	return near
 }
 
-// rezone handles a new record of m. m keeps its zone until the shell names another one.
+// rezone is called when m has a new record. If m's zone may have changed, it marks m for
+// TakeUnzoned. m keeps its old zone until SetZone is called.
 func (t *Table) rezone(m *Member, was *swim.Record) {
 	z := t.zones
 	n := m.node
@@ -87,7 +90,8 @@ func zoneMayDiffer(a, b *swim.Record) bool {
 	return a.Port != b.Port || !a.Addr.Equal(b.Addr) || !slices.Equal(a.Meta, b.Meta)
 }
 
-// renumber moves the entries to the indexes that RemoveGone has given the members. For numbers see there.
+// renumber moves the entries to the indexes that RemoveGone has given the members. numbers maps
+// each old index + 1 to the new index + 1, or to 0 for a removed member.
 func (z *zones) renumber(numbers []uint32) {
 	kept := z.of[:0]
 	for index, entry := range z.of {
@@ -103,9 +107,9 @@ func (z *zones) renumber(numbers []uint32) {
 	}
 }
 
-// TakeUnzoned returns members that are new, or have a new address or new metadata, since it last returned them.
-// It returns limit members at most. Before the first call, the table spends
-// no memory on zones.
+// TakeUnzoned returns up to limit members whose zone the caller must determine and pass to SetZone.
+// These are the members that are new, or have changed their address or metadata. Before the first
+// call, the table spends no memory on zones.
 func (t *Table) TakeUnzoned(limit int) (nodes []*swim.Node) {
 	if t.zones == nil {
 		t.zones = new(zones)
@@ -124,12 +128,13 @@ func (t *Table) TakeUnzoned(limit int) (nodes []*swim.Node) {
 	return nodes
 }
 
-// SetZone says in which zone a member from TakeUnzoned is. An empty zoneName means none. self is this node.
+// SetZone sets the zone of a member that TakeUnzoned has returned. An empty zoneName means none.
+// self is this node.
 func (t *Table) SetZone(member, zoneName string, self *Member) {
 	z := t.zones
 	m := t.Peek(member)
 	if m == nil {
-		return // it has been reaped meanwhile
+		return // the member has been reaped meanwhile
 	}
 	index := t.names.indexOf(m, t.all)
 	to := zoneNamed(zoneName)
@@ -145,10 +150,10 @@ func (t *Table) SetZone(member, zoneName string, self *Member) {
 	}
 }
 
-// Zoned reports whether TakeUnzoned has been called.
+// Zoned reports whether the table tracks zones, which it does from the first TakeUnzoned on.
 func (t *Table) Zoned() bool { return t.zones != nil }
 
-// Zones returns whether this node has a zone, and how many members that are not gone have none.
+// Zones returns whether this node has a zone, and how many alive or suspect members have none.
 func (t *Table) Zones() (own bool, without int) {
 	for index := range uint32(len(t.zones.of)) {
 		if t.zones.at(index) == 0 && !t.all[index].Gone() {
@@ -158,7 +163,7 @@ func (t *Table) Zones() (own bool, without int) {
 	return t.zones.own != 0, without
 }
 
-// Near returns how many members in the zone of this node are not gone.
+// Near returns how many members in this node's zone are alive or suspect.
 func (t *Table) Near() int {
 	if t.zones == nil {
 		return 0
@@ -166,10 +171,11 @@ func (t *Table) Near() int {
 	return len(t.zones.near)
 }
 
-// NearAt returns one of these members, in the order of ranks. Own applies as it does to All.
+// NearAt returns the i-th alive or suspect member in this node's zone, ordered by name hash. The
+// caller must call Own before it changes or keeps the result.
 func (t *Table) NearAt(i int) *Member { return t.all[t.zones.near[i]] }
 
-// NearAfter is PresentAfter among these members.
+// NearAfter is like PresentAfter, but counts only the members in this node's zone.
 func (t *Table) NearAfter(m *Member, distance int) *Member {
 	i, listed := t.search(t.zones.near, m)
 	if !listed { // m is gone
@@ -178,11 +184,12 @@ func (t *Table) NearAfter(m *Member, distance int) *Member {
 	return t.Own(t.NearAt((i + distance) % t.Near()))
 }
 
-// PickInThirdZone returns an eligible member that is neither in the zone of this node nor in that of other. It returns
-// nil if these two are in the same zone, or if it finds none among that many random members. Own applies as it does to All.
+// PickInThirdZone returns a random eligible member that is neither in the zone of this node nor in
+// that of other. It returns nil if these two share a zone, or if it finds no such member in the
+// given number of tries. The caller must call Own before it changes or keeps the result.
 func (t *Table) PickInThirdZone(other *Member, tries int, rng *rand.Rand, eligible func(*Member) bool) *Member {
 	z := t.zones
-	if z == nil || z.own == 0 || other.Gone() { // then it may have been reaped, and have no index
+	if z == nil || z.own == 0 || other.Gone() { // a gone member may be reaped, and have no index
 		return nil
 	}
 	theirs := z.at(t.names.indexOf(other, t.all))

@@ -11,10 +11,12 @@ import (
 // Gaps are measured in ping intervals, so they stay valid when the interval changes.
 
 const (
-	maxSamples   = 1000
-	minGaps      = 100  // missing gaps count as regular, so that one early loss weighs little
-	longestGap   = 10   // a longer gap is an outage, and says nothing about the usual gaps
-	minDeviation = 0.25 // without it, the least delay on a steady network would take a watch down
+	maxSamples = 1000
+	// Fewer samples than minGaps are padded with gaps of exactly one ping interval, so that an
+	// early lost ping has little effect.
+	minGaps      = 100
+	longestGap   = 10   // in ping intervals; a longer wait for an ack is an outage, not a sample
+	minDeviation = 0.25 // in ping intervals; keeps small delays from marking a member down
 )
 
 // samples holds the last maxSamples values.
@@ -23,7 +25,7 @@ type samples[T any] struct {
 	oldest int
 }
 
-// add returns the value that v replaces, or zero.
+// add stores v, and returns the value that v replaces, or zero.
 func (s *samples[T]) add(v T) (old T) {
 	if len(s.values) < maxSamples {
 		s.values = append(s.values, v)
@@ -34,7 +36,7 @@ func (s *samples[T]) add(v T) (old T) {
 	return old
 }
 
-// gaps holds by how much the last gaps exceeded one interval.
+// gaps holds the recent times between two acks. Each is stored in ping intervals, minus 1.
 type gaps struct {
 	excess       samples[float64]
 	sum, squares float64
@@ -56,10 +58,12 @@ func (g *gaps) distribution() (mean, deviation float64) {
 	return 1 + x, math.Sqrt(max(minDeviation*minDeviation, g.squares/n-x*x))
 }
 
-// phiAt returns phi for a silence that is z deviations longer than the mean gap.
+// phiAt returns the suspicion level (phi) when the wait for an ack is z standard deviations longer
+// than the mean.
 func phiAt(z float64) float64 { return min(swim.MaxPhi, math.Log10(2/math.Erfc(z/math.Sqrt2))) }
 
-// deviationsFor inverts phiAt. It bisects, because math.Erfcinv is infinite beyond phi 16.
+// deviationsFor is the inverse of phiAt. It uses bisection, because math.Erfcinv returns infinity
+// for a phi above 16.
 func deviationsFor(phi float64) float64 {
 	lo, hi := 0.0, 40.0
 	for hi-lo > 1e-6 {

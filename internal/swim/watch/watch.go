@@ -1,6 +1,7 @@
-// Package watch decides whether a watched member is up. A watch pings one member many times a second, and reports
-// when the answers stop and when they come again. It never changes the state of the member. The watches of one
-// member share their pings, the heartbeat. The core sends these.
+// Package watch decides whether a watched member is up. A watch pings one member many times a
+// second, and reports when the answers stop and when they come again. It never changes the state of
+// the member. All watches of one member share one series of pings, the heartbeat. The core sends
+// the pings.
 package watch
 
 import (
@@ -15,41 +16,41 @@ import (
 const (
 	defaultWatchInterval = 100 * time.Millisecond
 
-	// These count intervals: the defaults of Pause and Timeout, and the lower limit of Timeout.
+	// The defaults of Pause and Timeout, and the lower limit of Timeout, in ping intervals.
 	defaultPauseIntervals   = 3
 	defaultTimeoutIntervals = 10
 	minTimeoutIntervals     = 3
 
-	// intervalPerMember is the shortest interval for each member that is heard. So a member gets at
-	// most 1,000 pings a second, even if all others watch it.
+	// The ping interval is at least intervalPerMember times the number of verified members. So a
+	// member gets at most 1,000 pings a second, even if all others watch it.
 	intervalPerMember = time.Millisecond
 
 	maxWatched = 32  // members that one node watches; each takes about 25 KB
 	maxWatches = 64  // watches of one member at one node
-	watchPings = 128 // pings that wait for an ack: those of 1.28 s at the shortest interval
+	watchPings = 128 // unanswered pings kept: 1.28 s worth at the shortest interval
 )
 
-// Watch decides from the answers to one heartbeat whether the member is up.
+// Watch decides whether one member is up, from its acks to a series of frequent pings.
 type Watch[T any] struct {
 	p          swim.WatchParams
-	deviations float64 // at which p.Phi is reached
+	deviations float64 // standard deviations above the mean gap at which p.Phi is reached
 	beat       *Heartbeat[T]
 	up         bool
 }
 
-// Heartbeat is the pings that all watches of one member share. It holds a name and not a
+// Heartbeat is the series of pings that all watches of one member share. It holds a name and not a
 // member, because the member may be reaped and return. T is the type of the timer's Value, which
 // the core sets.
 type Heartbeat[T any] struct {
 	to       swim.Endpoint
 	watches  []*Watch[T]
 	floor    time.Duration // the shortest interval that the size of the cluster allows
-	interval time.Duration // the shortest of all watches
-	pings    []Ping        // without an answer, oldest first
-	pinged   time.Time     // the last ping
-	answered time.Time     // the last answer, or the start
+	interval time.Duration // the shortest interval of all watches
+	pings    []Ping        // unanswered pings, oldest first
+	pinged   time.Time     // when the last ping was due
+	answered time.Time     // when the last ack came, or the heartbeat started
 	excused  time.Duration // the part of the silence that is this node's fault
-	probed   time.Time     // see MayProbe
+	probed   time.Time     // when MayProbe last returned true
 	gaps     gaps
 	rtts     samples[time.Duration]
 	Timer    deadline.Item[T] // the next ping or deadline; the core keeps it set
@@ -70,7 +71,7 @@ func (all *Heartbeats[T]) Add(now time.Time, to swim.Endpoint, p swim.WatchParam
 	case h == nil && len(*all) == maxWatched, h != nil && len(h.watches) == maxWatches:
 		return nil, swim.ErrTooManyWatches
 	case h == nil:
-		// The first ping waits, so that starting and stopping watches adds no pings.
+		// Delay the first ping by an interval, so that restarting a watch causes no extra pings.
 		h = &Heartbeat[T]{to: to, pinged: now, answered: now}
 		if *all == nil {
 			*all = Heartbeats[T]{}
@@ -103,8 +104,9 @@ func (h *Heartbeat[T]) Pings() []Ping { return h.pings }
 // Forget forgets the n oldest pings.
 func (h *Heartbeat[T]) Forget(n int) { h.pings = slices.Delete(h.pings, 0, n) }
 
-// PingIsDue reports whether the interval has passed, and then begins the next. members is how many members
-// are heard. Judge must follow.
+// PingIsDue reports whether it is time to ping the watched member, and if so starts the next
+// interval. members is the number of members known to be real. The caller must call Evaluate
+// afterwards.
 func (h *Heartbeat[T]) PingIsDue(now time.Time, members int) (due bool) {
 	h.excused = now.Sub(h.answered) - h.silence(now)
 	h.setInterval(now, members)
@@ -115,9 +117,10 @@ func (h *Heartbeat[T]) PingIsDue(now time.Time, members int) (due bool) {
 	return due
 }
 
-// SetTarget says where the next ping goes, and returns how many pings must be forgotten first.
+// SetTarget sets the address for the next ping. It returns how many old unanswered pings the caller
+// must first drop with Forget.
 func (h *Heartbeat[T]) SetTarget(to swim.Endpoint) (forget int) {
-	if to != h.to { // another path
+	if to != h.to { // the samples from the old address no longer apply
 		h.to = to
 		h.gaps = gaps{}
 		h.rtts = samples[time.Duration]{}
@@ -126,10 +129,11 @@ func (h *Heartbeat[T]) SetTarget(to swim.Endpoint) (forget int) {
 	return len(h.pings) / watchPings
 }
 
-// Pinged notes a ping.
+// Pinged records a ping that was sent.
 func (h *Heartbeat[T]) Pinged(now time.Time, seq uint32) { h.pings = append(h.pings, Ping{seq, now}) }
 
-// Evaluate takes the overdue watches down, and appends these changes. next is the time for Timer.
+// Evaluate marks the watches whose ack is overdue as down, and appends these changes to changes.
+// next is the time to set Timer to.
 func (h *Heartbeat[T]) Evaluate(now time.Time, changes *[]swim.WatchChange) (next time.Time, wentDown bool) {
 	next = h.pinged.Add(h.interval)
 	for _, w := range h.watches {
@@ -147,10 +151,13 @@ func (h *Heartbeat[T]) Evaluate(now time.Time, changes *[]swim.WatchChange) (nex
 	return next, wentDown
 }
 
-// Acked takes the watches up, and appends these changes. It returns how many pings must be forgotten.
+// Acked handles an ack: it marks the watches as up, and appends these changes to changes. It
+// returns how many old pings the caller must drop with Forget.
 func (h *Heartbeat[T]) Acked(now, received time.Time, seq uint32, changes *[]swim.WatchChange) (forget int) {
 	i := slices.IndexFunc(h.pings, func(p Ping) bool { return p.Seq == seq })
-	if !h.answered.After(h.pinged) { // one sample a ping, because acks come in a burst after a pause
+	// Take at most one sample per ping interval, because acks come in a burst after a process
+	// pause.
+	if !h.answered.After(h.pinged) {
 		h.rtts.add(max(0, received.Sub(h.pings[i].sent)))
 		h.gaps.add(float64(h.silence(now)) / float64(h.interval))
 	}
@@ -161,14 +168,16 @@ func (h *Heartbeat[T]) Acked(now, received time.Time, seq uint32, changes *[]swi
 	return i + 1
 }
 
-// Gone takes the watches down, because the member is dead or has left, and appends these changes.
+// Gone marks the watches as down because the member is dead or has left, and appends these changes
+// to changes.
 func (h *Heartbeat[T]) Gone(now time.Time, state swim.State, changes *[]swim.WatchChange) {
 	for _, w := range h.watches {
 		w.set(now, false, state.String(), changes)
 	}
 }
 
-// MayProbe reports whether the silence of the member may cause a probe now, which it may once in that pause.
+// MayProbe reports whether the member's silence may trigger a probe now. It allows one per
+// interval.
 func (h *Heartbeat[T]) MayProbe(now time.Time, interval time.Duration) (may bool) {
 	may = now.Sub(h.probed) >= interval
 	if may {
@@ -177,7 +186,8 @@ func (h *Heartbeat[T]) MayProbe(now time.Time, interval time.Duration) (may bool
 	return may
 }
 
-// Check adds the invariants that do not hold. gone says that the member is dead, has left or is not known.
+// Check adds a violation to broken for each invariant that does not hold. gone means that the
+// member is dead, has left or is not known.
 func (h *Heartbeat[T]) Check(gone bool, broken *swim.Violations) {
 	if !h.Timer.Scheduled() || len(h.watches) == 0 || len(h.pings) > watchPings {
 		broken.Add("the heartbeat of %q has no deadline, no watch or too many pings", h.Name())
@@ -187,14 +197,15 @@ func (h *Heartbeat[T]) Check(gone bool, broken *swim.Violations) {
 	}
 }
 
-// silence returns how long the member has been silent. The time by which the timer is overdue
-// does not count, because this process did not run and sent no ping.
+// silence returns how long the member has been silent. It leaves out the time by which the timer is
+// overdue, because this process did not run then and sent no ping.
 func (h *Heartbeat[T]) silence(now time.Time) time.Duration {
 	return max(0, min(now.Sub(h.answered), h.Timer.At().Sub(h.answered))-h.excused)
 }
 
-// setInterval sets the interval. If the interval becomes shorter, the silence shrinks in proportion,
-// because the member has missed only the pings that were sent.
+// setInterval recomputes the ping interval. If the interval shrinks, the measured time without an
+// ack is scaled down too. Otherwise the member would seem to have missed pings that were never
+// sent.
 func (h *Heartbeat[T]) setInterval(now time.Time, members int) {
 	old := h.interval
 	h.floor = time.Duration(members) * intervalPerMember
@@ -226,7 +237,8 @@ func (w *Watch[T]) interval() time.Duration {
 	return max(cmp.Or(w.p.Interval, defaultWatchInterval), w.beat.floor)
 }
 
-// expected returns the silence that phi takes for usual, and its deviation, in nanoseconds.
+// expected returns the mean and the standard deviation of the time between two acks, in
+// nanoseconds. The watch's Pause setting is added to the mean.
 func (w *Watch[T]) expected() (mean, deviation float64) {
 	mean, deviation = w.beat.gaps.distribution()
 	unit := float64(w.interval())
@@ -234,7 +246,8 @@ func (w *Watch[T]) expected() (mean, deviation float64) {
 	return mean*unit + float64(pause), deviation * unit
 }
 
-// limit returns the silence after which w goes down, and which detector says so.
+// limit returns how long the member may be silent before w marks it as down. by names the rule that
+// sets this time: "phi" or "timeout".
 func (w *Watch[T]) limit() (limit time.Duration, by string) {
 	timeout := cmp.Or(w.p.Timeout, defaultTimeoutIntervals*w.interval()+w.p.Pause)
 	timeout = max(timeout, minTimeoutIntervals*w.interval())
@@ -256,7 +269,7 @@ func (w *Watch[T]) phi(silence time.Duration) float64 {
 // Up reports whether the member answers.
 func (w *Watch[T]) Up() bool { return w.up }
 
-// Phi returns the level of the present silence.
+// Phi returns the suspicion level of the phi accrual detector for the current silence.
 func (w *Watch[T]) Phi(now time.Time) float64 { return w.phi(w.beat.silence(now)) }
 
 // RTTs returns a copy of the last round trip times.
@@ -265,5 +278,6 @@ func (w *Watch[T]) RTTs() []time.Duration { return slices.Clone(w.beat.rtts.valu
 // Node returns the name of the watched member.
 func (w *Watch[T]) Node() string { return w.beat.to.Name }
 
-// Silent returns how long the member has not answered, without the time in which this node itself was at fault.
+// Silent returns how long the member has not answered, without the time in which this node itself
+// was at fault.
 func (w *Watch[T]) Silent(now time.Time) time.Duration { return w.beat.silence(now) }
