@@ -9,12 +9,14 @@ import (
 )
 
 const (
-	// maxBacklog bounds the bytes that wait for streams. Half of it, enough for 60 KB to each of 2,000 members, is
-	// only for members for which nothing waits. So unreachable members cannot fill it.
+	// maxBacklog bounds the bytes that wait to be sent by stream. Half of it, enough for 60 KB to
+	// each of 2,000 members, is reserved for members whose queue is empty, so that unreachable
+	// members cannot fill the backlog.
 	maxBacklog       = 256 << 20
-	maxMemberBacklog = 2 * (1 + maxMessage + messageCost) // a byte names the layer
+	maxMemberBacklog = 2 * (1 + maxMessage + messageCost) // 1 is the byte that identifies the layer
 
-	// maxStreams bounds the streams in progress. A member has one at a time, so a silent tenth of 2,000 leaves some free.
+	// maxStreams bounds the streams in progress. Each member uses one at a time, so some stay free
+	// even if a tenth of 2,000 members do not answer.
 	maxStreams = 256
 
 	// A dial may take 1/dialShare of TCPTimeout, or shortDial if that is longer, because newer
@@ -25,13 +27,14 @@ const (
 
 var errBacklogFull = errors.New("too many messages wait for streams")
 
-// backlog holds the messages that wait for a stream or are on one. Each name in members is in turns, or is being served.
+// backlog holds the messages that wait for a stream or are being sent, in one queue for each
+// member. Each name in members either waits in ready or is being served by a streamLoop.
 type backlog struct {
 	members map[string]*queue
 	ready   wait.Queue[string]
 	bytes   int
 	loops   int
-	last    []byte // the newest message, while loops run
+	last    []byte // the newest message, which queues may share
 }
 
 func (c *Channel) pushStream(name string, body []byte) error {
@@ -52,7 +55,7 @@ func (c *Channel) pushStream(name string, body []byte) error {
 			b.loops++
 		}
 	}
-	if !bytes.Equal(body, b.last) { // one message to many members is kept once
+	if !bytes.Equal(body, b.last) { // a message to many members is stored only once
 		b.last = body
 	}
 	q.push(b.last)
@@ -60,7 +63,8 @@ func (c *Channel) pushStream(name string, body []byte) error {
 	return nil
 }
 
-// streamLoop sends one message to each member in turn, and ends when no member waits for its turn.
+// streamLoop serves the members round-robin, one message at a time. It ends when no member is
+// ready.
 func (c *Channel) streamLoop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -88,8 +92,9 @@ func (c *Channel) streamLoop() {
 	}
 }
 
-// sendFirst sends the first of the waiting messages, and returns how many of them are done. A failure drops them
-// all, because a member that returns would get a flood of old messages otherwise.
+// sendFirst sends body, the first of a member's waiting messages, and returns how many messages to
+// remove from the queue. After a failure it drops them all, or a member that comes back would get a
+// flood of old messages.
 func (c *Channel) sendFirst(name string, body []byte, waiting int) (done int) {
 	d, err := c.route(name) // the member may have moved, or closed its channel
 	if err == nil {

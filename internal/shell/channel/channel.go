@@ -1,4 +1,5 @@
-// Package channel carries the messages of a layer above the membership, between members with swim.FlagChannel.
+// Package channel implements memberlist.Channel, which carries the messages of a layer above the
+// membership protocol. Both ends must advertise swim.FlagChannel.
 //
 //	out:  Send → packet.Sender, or → backlog → streamLoop → stream.Streams
 //	in:   packet.Reader or stream.Streams → Slot.Handle → queue → receiveLoop → the program
@@ -26,8 +27,8 @@ import (
 )
 
 const (
-	maxReceived = 64 << 20 // bytes that wait for receive
-	messageCost = 128      // what a waiting message takes in memory besides its bytes
+	maxReceived = 64 << 20 // limit on the bytes that wait for Channel.receive
+	messageCost = 128      // memory overhead of a waiting message, in bytes
 	keepQueued  = 256      // an empty queue keeps room for this many messages
 )
 
@@ -43,10 +44,10 @@ type Slot struct {
 	Report  *report.Reporter
 	Life    *life.Life
 
-	open atomic.Pointer[Channel] // changes only in a step, together with the flag
+	open atomic.Pointer[Channel] // changes only in a step, together with swim.FlagChannel
 }
 
-// Channel lasts from Open to Close. It has goroutines only while messages wait.
+// Channel is an open channel, from Open to Close. It runs goroutines only while messages wait.
 type Channel struct {
 	slot       *Slot
 	receive    func([]byte)
@@ -55,13 +56,13 @@ type Channel struct {
 	goroutines wait.Gate
 	introduced introductions // guarded by the driver's lock
 
-	mu        sync.Mutex // leaf; guards all that follows
+	mu        sync.Mutex // leaf lock; guards the fields below
 	received  queue
 	receiving bool // receiveLoop runs
 	backlog   backlog
 }
 
-// Open announces a channel, unless one is open.
+// Open opens a channel and advertises it to the cluster. It fails if one is already open.
 func (s *Slot) Open(receive func([]byte)) (*Channel, error) {
 	c := &Channel{slot: s, receive: receive, backlog: backlog{members: make(map[string]*queue)}}
 	c.ctx, c.cancel = context.WithCancelCause(s.Life.Context())
@@ -82,7 +83,8 @@ func (s *Slot) replace(old, next *Channel) (ok bool) {
 	return ok
 }
 
-// Close withdraws the flag. It waits only life.Grace for the goroutines, because receive may be its caller.
+// Close stops advertising the channel. It waits for the channel's goroutines only for life.Grace,
+// because the receive callback may be the caller.
 func (c *Channel) Close() {
 	c.cancel(reason.ErrChannelClosed)
 	if c.slot.replace(c, nil) {
@@ -94,7 +96,8 @@ func (c *Channel) Close() {
 	}
 }
 
-// start runs loop as a worker, and returns false if it is too late.
+// start runs loop on a worker goroutine. It returns false if the channel or the node has been
+// closed.
 func (c *Channel) start(loop func()) (ok bool) {
 	if !c.goroutines.Enter() {
 		return false
@@ -106,7 +109,8 @@ func (c *Channel) start(loop func()) (ok bool) {
 	return ok
 }
 
-// Handle queues a copy of the message in the body of a wire.TypeLayer.
+// Handle takes the body of a wire.TypeLayer message, and queues a copy of its payload for the
+// program.
 func (s *Slot) Handle(body []byte) {
 	c := s.open.Load()
 	if c == nil || len(body) == 0 || body[0] != wire.LayerChannel {
@@ -127,7 +131,7 @@ func (c *Channel) pushReceived(msg []byte) bool {
 	return true
 }
 
-// receiveLoop ends when no message waits.
+// receiveLoop passes the queued messages to the program, and ends when the queue is empty.
 func (c *Channel) receiveLoop() {
 	for msg, ok := c.takeReceived(); ok; msg, ok = c.takeReceived() {
 		c.slot.Life.Call("Channel.receive", "", time.Now(), func() {
@@ -148,7 +152,7 @@ func (c *Channel) takeReceived() (msg []byte, ok bool) {
 	return msg, c.receiving
 }
 
-// drop counts and logs the loss of a message for that member. The caller must hold no lock.
+// drop counts and logs the loss of a message for the named member. The caller must hold no lock.
 func (c *Channel) drop(name string, err error) {
 	if c.ctx.Err() == nil {
 		c.slot.Report.Meter.ReportDropped(reason.Channel)
@@ -159,7 +163,7 @@ func (c *Channel) drop(name string, err error) {
 // queue holds messages, oldest first.
 type queue struct {
 	wait.Queue[[]byte]
-	bytes int // their cost
+	bytes int // total cost of the messages
 }
 
 func cost(msg []byte) int { return len(msg) + messageCost }

@@ -19,14 +19,15 @@ func (c *Channel) member(name string) core.Member {
 	return driver.Get(c.slot.Driver, func(s *core.Core) core.Member { return s.Member(name) })
 }
 
-// Reaches reports whether Send accepts that name.
+// Reaches reports whether the named member is known and has an open channel, so that Send accepts
+// it.
 func (c *Channel) Reaches(name string) bool {
 	m := c.member(name)
 	return c.ctx.Err() == nil && m.Record != nil && m.HasChannel()
 }
 
-// route returns the way to a member with a channel. The member's record chooses the encryption even if the
-// member is dead, because the death may be false.
+// route returns the address and packet options for a member with a channel. Even for a dead member,
+// it uses the encryption version that the member has advertised, because the member may still run.
 func (c *Channel) route(name string) (d swim.Datagram, err error) {
 	m := c.member(name)
 	switch {
@@ -46,7 +47,7 @@ func (c *Channel) route(name string) (d swim.Datagram, err error) {
 	return d, nil
 }
 
-// Send sends a copy of msg, and does not wait.
+// Send sends a copy of msg to the named member, without waiting.
 func (c *Channel) Send(name string, msg []byte) error {
 	if len(msg) > maxMessage {
 		return reason.MessageTooLarge(len(msg), maxMessage)
@@ -67,7 +68,7 @@ func (c *Channel) Send(name string, msg []byte) error {
 	if record == nil {
 		parts = parts[1:]
 	} else if !s.Sender.Fits(parts...) {
-		s.Sender.Post(&d, record) // a failure shows with msg
+		s.Sender.Post(&d, record) // an error would recur when msg is sent below
 		parts = parts[1:]
 	}
 	if s.Sender.Fits(parts...) {
@@ -81,18 +82,20 @@ func (c *Channel) Send(name string, msg []byte) error {
 	return nil
 }
 
-// introductions says which members have got the record of this node with a message lately. A member needs the flag in
-// order to answer. But gossip may be slower than the message, the push/pulls of older members lose the flag, and
-// comparisons of tables do not cover it.
+// introductions tracks which members have recently got this node's record along with a message. A
+// member can reply only if it has seen swim.FlagChannel in that record, and may not learn the flag
+// in time otherwise: gossip may be slower than the message, push/pulls with older releases lose the
+// flag, and delta syncs do not compare it.
 type introductions struct {
-	incarnations map[string]uint32 // of each member when it got the record
+	incarnations map[string]uint32 // each member's incarnation when it got the record
 	since        time.Time
 }
 
-// introduceAgain is how long a lost introduction stays lost. A signed record then costs about 10 bytes a second.
+// introduceAgain is how often the record is sent to a member again, in case it was lost. At this
+// rate a signed record costs about 10 bytes a second.
 const introduceAgain = 30 * time.Second
 
-// take returns the record of this node if the member is to get it now, or nil.
+// take returns this node's record if it must be sent to the named member now, or else nil.
 func (in *introductions) take(protocol *core.Core, now time.Time, name string) (record []byte) {
 	if in.incarnations == nil || now.Sub(in.since) >= introduceAgain {
 		*in = introductions{make(map[string]uint32), now}

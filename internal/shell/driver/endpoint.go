@@ -7,7 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// ParseEndpoint accepts every address that the transport may understand.
+// ParseEndpoint converts addr to an endpoint. Anything but an IP address with a port is kept as
+// text, because a custom transport may understand it.
 func ParseEndpoint(addr, name string) swim.Endpoint {
 	if ap, err := netip.ParseAddrPort(addr); err == nil {
 		return swim.Endpoint{Addr: netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port()), Name: name}
@@ -15,8 +16,8 @@ func ParseEndpoint(addr, name string) swim.Endpoint {
 	return swim.Endpoint{Host: addr, Name: name}
 }
 
-// NodeEndpoint returns where to reach a node. If the program has made the node itself,
-// its Addr may be no IP address.
+// NodeEndpoint returns the endpoint of n. If the program has built n itself, n.Addr may not be a
+// valid IP address.
 func NodeEndpoint(n *swim.Node) swim.Endpoint {
 	if ip, ok := netip.AddrFromSlice(n.Addr); ok {
 		return swim.Endpoint{Addr: netip.AddrPortFrom(ip.Unmap(), n.Port), Name: n.Name}
@@ -41,7 +42,7 @@ func SourceEndpoint(addr net.Addr) swim.Endpoint {
 	}
 }
 
-// WithoutZone returns an address as members announce it.
+// WithoutZone removes the IPv6 zone from a, because members advertise addresses without one.
 func WithoutZone(a netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().WithZone(""), a.Port())
 }

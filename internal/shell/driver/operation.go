@@ -13,17 +13,18 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// Operation makes the core begin something that takes time, such as a ping or a leave. It runs in a step. The
-// ticket is zero when there is nothing to wait for.
+// An Operation starts something in the core that takes time, such as a ping or a leave. It runs
+// inside a step, and returns a ticket to wait for, or zero if there is nothing to wait for.
 type Operation func(*core.Core, time.Time) swim.Ticket
 
-// Begin runs a step with f. Its results are for Await.
+// Begin runs f in a step. Pass the results to Await to wait for the end of the operation.
 func (d *Driver) Begin(f Operation) (t swim.Ticket, done <-chan swim.Completion) {
 	t, done, _ = d.start(f, false)
 	return t, done
 }
 
-// BeginDirect is Begin, but waits for the transport. After an error of sending there is nothing to wait for.
+// BeginDirect is like Begin, but waits until the transport has taken the packets. If it returns an
+// error, the caller must not call Await.
 func (d *Driver) BeginDirect(f Operation) (t swim.Ticket, done <-chan swim.Completion, err error) {
 	t, done, err = d.start(f, true)
 	if err != nil {
@@ -43,8 +44,8 @@ func (d *Driver) start(f Operation, direct bool) (t swim.Ticket, done <-chan swi
 	return t, ch, err
 }
 
-// Await waits for the end of the operation with the ticket t. It prefers a completion that has arrived
-// to a ctx that has ended.
+// Await waits for the end of the operation with the ticket t. If the operation has already
+// completed, Await returns its result even if ctx has ended.
 func (d *Driver) Await(ctx context.Context, t swim.Ticket, done <-chan swim.Completion) (swim.Completion, error) {
 	if t == 0 {
 		return swim.Completion{}, nil
@@ -64,13 +65,13 @@ func (d *Driver) Await(ctx context.Context, t swim.Ticket, done <-chan swim.Comp
 	}
 }
 
-// Waits returns how many operations are awaited.
+// Waits returns the number of operations that callers are waiting for.
 func (d *Driver) Waits() int { return Get(d, func(*core.Core) int { return len(d.waits) }) }
 
 // forget drops the channel that waits for t.
 func (d *Driver) forget(t swim.Ticket) { d.Read(func(*core.Core) { delete(d.waits, t) }) }
 
-// ErrPingsInProgress says that the core has refused a ping.
+// ErrPingsInProgress is returned if the core refuses to start another ping.
 var ErrPingsInProgress = errors.New("memberlist: too many pings in progress")
 
 // Measure sends a ping and waits until it is answered or has timed out.
@@ -82,7 +83,7 @@ func (d *Driver) Measure(ctx context.Context, ping Operation) (swim.Completion, 
 	return d.Await(ctx, t, done)
 }
 
-// MeasureAll sends the pings with a pause between them, and waits until each is answered or has timed out.
+// MeasureAll starts the pings gap apart, and waits until each is answered or has timed out.
 func (d *Driver) MeasureAll(ctx context.Context, pings []Operation, gap time.Duration) ([]swim.Completion, error) {
 	ctx, cancel := d.life.Bind(ctx)
 	defer cancel()

@@ -9,9 +9,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// FollowRecords is how a layer learns of hidden members, which cause no event. Until ctx ends, the
-// result gets a member's record whenever that changes or the member is hidden. At first it has those
-// of all running members. A record is there before the event for the same change is delivered.
+// FollowRecords lets a layer such as serf learn of hidden members, which cause no events. The
+// result starts with the records of all running members. Until ctx ends, it receives a member's
+// record whenever the record changes or the member is hidden. A record arrives before the event for
+// the same change is delivered.
 func (d *Driver) FollowRecords(ctx context.Context) *wait.Latest[*swim.Node] {
 	f := wait.NewLatest[*swim.Node]()
 	d.Read(func(c *core.Core) {
@@ -28,7 +29,8 @@ func (d *Driver) FollowRecords(ctx context.Context) *wait.Latest[*swim.Node] {
 	return f
 }
 
-// notifyRecordFollowers needs d.mu.
+// notifyRecordFollowers passes changed records to the callers of FollowRecords. The caller must
+// hold d.mu.
 func (d *Driver) notifyRecordFollowers(records []*swim.Record) {
 	for _, f := range d.recordFollowers {
 		for _, r := range records {

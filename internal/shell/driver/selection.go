@@ -7,25 +7,27 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// A NodeSelectionDelegate gets a copy of every member. So it is asked before each step of the timer only
-// in a table of up to alwaysSelectUpTo members. In a larger one its answer lasts for selectionPerMember times
-// the number of members, and at most for selectionLasts. It lasts a tenth of that if the number of members in
-// any state has changed, because a newcomer gets no gossip until it is selected, and selected members may have died.
+// Calling a NodeSelectionDelegate is expensive, because it gets a copy of every member. With up to
+// alwaysSelectUpTo members, it is called before each timer step. With more, its answer is cached
+// for selectionPerMember times the number of members, and at most for selectionLasts. If the number
+// of members in any state has changed, the answer expires in a tenth of that time, because a new
+// member gets no gossip until it is selected, and selected members may have died.
 const (
 	alwaysSelectUpTo   = 1000
 	selectionPerMember = time.Millisecond
 	selectionLasts     = 10 * time.Second
 )
 
-// selection is the last answer of the NodeSelectionDelegate. It belongs to Run.
+// selection caches the last answer of the NodeSelectionDelegate. Only Run uses it.
 type selection struct {
 	swim.Selection
-	survey Survey // kept, because a method value allocates
+	survey Survey // stored, because a method value allocates
 	at     time.Time
-	counts [4]int // of the members by state at that time
+	counts [4]int // number of members in each state when the delegate answered
 }
 
-// stale reports whether the delegate must be asked again. counts are the members by state.
+// stale reports whether the delegate must be asked again. counts has the number of members in each
+// state.
 func (s *selection) stale(now time.Time, counts [4]int) bool {
 	n := counts[swim.Alive] + counts[swim.Suspect] + counts[swim.Dead] + counts[swim.Left]
 	lasts := min(time.Duration(n)*selectionPerMember, selectionLasts)
@@ -35,7 +37,8 @@ func (s *selection) stale(now time.Time, counts [4]int) bool {
 	return n <= alwaysSelectUpTo || now.Sub(s.at) >= lasts
 }
 
-// Survey calls visit for each member, under the lock. changed is when its state last changed.
+// Survey calls visit for each member, with the driver's lock held. changed is when the member's
+// state last changed.
 type Survey func(visit func(n *swim.Node, incarnation uint32, changed time.Time))
 
 func (d *Driver) survey(visit func(n *swim.Node, incarnation uint32, changed time.Time)) {

@@ -35,14 +35,15 @@ func (d *Driver) run(f func(s *core.Core, now time.Time), direct bool) error {
 	}
 	if !pending {
 		outcomes.Put(o)
-		return nil // the usual case, because most updates are known already
+		return nil // the common case, because most updates are already known
 	}
 	return d.perform(o, now, direct)
 }
 
-// applyEffectsLocked publishes the health score, chooses the encryption of packets, collects the waits that are over, lets
-// wires send a close notification, and queues the notices. The caller must hold d.mu. settle reports whether the
-// caller must call Outputs.Deliver.
+// applyEffectsLocked carries out the effects that need d.mu, which the caller must hold. It
+// publishes the health score, chooses the encryption version of each packet, collects completed
+// operations, closes crash-detection connections and queues notices. It reports whether the caller
+// must call Outputs.Deliver.
 func (d *Driver) applyEffectsLocked(o *outcome) (start bool) {
 	if score := d.swim.Health(); score != d.Health() {
 		d.health.Store(int64(score))
@@ -61,7 +62,8 @@ func (d *Driver) applyEffectsLocked(o *outcome) (start bool) {
 	}
 	d.notifyRecordFollowers(o.fx.Records)
 	start = len(o.fx.Notices) > 0 && d.out.Notices(o.fx.Notices)
-	// After the notices, because a watch's Notify may run at once and read the list of members.
+	// Watch events are queued after the notices, because a watch's Notify may run at once and read
+	// the member list.
 	for _, c := range o.fx.Watches {
 		d.out.Watch(c.Watch, c.Event)
 	}
@@ -76,16 +78,18 @@ func (d *Driver) applyEffectsLocked(o *outcome) (start bool) {
 	return start
 }
 
-// perform carries out the effects of a step, and releases o. The caller must not hold d.mu.
+// perform carries out the remaining effects of a step, and releases o. The caller must not hold
+// d.mu.
 func (d *Driver) perform(o *outcome, began time.Time, direct bool) (sendErr error) {
 	var failed []uint32
 	if len(o.fx.Datagrams) > 0 {
 		failed, sendErr = d.out.Send(&o.fx, began, direct)
 	}
-	// Waits end after the packets are sent, because a program may exit when Leave returns.
+	// Wake waiting callers only after the packets are sent, because a program may exit as soon as
+	// Leave returns.
 	for _, e := range o.ends {
-		sockets.Rouse()        // the program goes on
-		e.done <- e.completion // does not block: done has room for its only completion
+		sockets.Rouse()        // the woken caller may keep its thread busy
+		e.done <- e.completion // never blocks: done is buffered and gets one value
 	}
 	for _, dial := range o.fx.Dials {
 		d.out.Dial(dial)
@@ -94,7 +98,7 @@ func (d *Driver) perform(o *outcome, began time.Time, direct bool) (sendErr erro
 		if n := &o.fx.Notices[i]; n.Kind == swim.NoticePong {
 			d.out.Pong(n)
 		} else {
-			sockets.Rouse() // a subscription may wake the program
+			sockets.Rouse() // so may a subscriber that the notice wakes
 		}
 	}
 	for i := range o.fx.Trace {
@@ -122,7 +126,7 @@ type outcome struct {
 }
 
 type ended struct {
-	done       chan<- swim.Completion // gets completion
+	done       chan<- swim.Completion
 	completion swim.Completion
 }
 

@@ -10,24 +10,26 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// Program is what the timer needs of the user's code.
+// Program is the part of the user's code that Run calls.
 type Program interface {
 	// SelectNodes asks which members get gossip and push/pulls.
 	SelectNodes(survey Survey) swim.Selection
 
-	// Zones returns the zone of each node, or nil if there is no answer. HasZones says whether to ask.
+	// Zones returns the zone of each node, or nil if the program gives no answer. It is called only
+	// if HasZones returns true.
 	HasZones() bool
 	Zones(nodes []*swim.Node) []string
 
-	// Backlog returns the broadcasts that wait in the program, once that has got these acks of its lanes.
+	// Backlog tells the program which packets from its forwarding queues have been acked, and
+	// returns its backlog of broadcasts.
 	Backlog(forwardAcks []uint32) transmit.Backlog
 }
 
 const problemInterval = 5 * time.Second
 
-// Run runs a step whenever the protocol's next deadline has come. Once in each
-// CheckInterval it also reports metrics, and calls Outputs.Check. Create starts it as a loop. It ends with
-// Shutdown. timer takes the place of Go's timer, unless it is nil.
+// Run runs a step at each deadline of the protocol, until Shutdown. Once in each CheckInterval it
+// also reports metrics and calls Outputs.Check. Create starts it with life.Life.Loop. If timer is
+// not nil, Run uses it instead of a Go timer.
 func (d *Driver) Run(p Program, timer wait.Timer) {
 	if timer != nil {
 		d.Read(func(*core.Core) { d.wakeup.timer = timer })
@@ -56,8 +58,9 @@ func (d *Driver) Run(p Program, timer wait.Timer) {
 	}
 }
 
-// expire runs the step of the timer, with fresh settings, and returns the length of the gossip queue.
-// It renews sel if that is stale, and fills busy with the members for which gossip still waits in the outbox.
+// expire runs one timer step with the current settings, and returns the length of the gossip queue.
+// It renews sel if sel is stale, and fills busy with the members to which the transport is still
+// writing gossip.
 func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) (queued int) {
 	d.mu.Lock()
 	last := d.clock.base
@@ -89,38 +92,41 @@ func (d *Driver) expire(p Program, sel *selection, busy map[swim.Endpoint]bool) 
 	return queued
 }
 
-// Wake makes Run take a step with fresh settings, now or at the next deadline.
+// Wake makes Run take a step with the current settings, now or at the next deadline.
 func (d *Driver) Wake() { d.Read(func(*core.Core) { d.wakeup.timer.Set(0, false) }) }
 
-// Suspend stops the timer until Wake, for tests of a process that does not run. wakeup.due stays, so that no step
-// sets the timer again.
+// Suspend stops the timer until Wake is called, so that tests can simulate a frozen process. It
+// leaves wakeup.due unchanged, so that later steps do not restart the timer.
 func (d *Driver) Suspend() { d.Read(func(*core.Core) { d.wakeup.timer.Stop() }) }
 
-// clock tells the time of the steps. Reading the time of day can cost as much as the rest
-// of a step, so a step only reads how much time has passed since base. Run sets base
-// to the time of day whenever a deadline has come.
+// clock provides the time for steps. Reading the wall clock can cost as much as the rest of a step,
+// so a step reads only the monotonic time since base. Run sets base from the wall clock at each
+// deadline.
 type clock struct{ base time.Time }
 
 func (c *clock) now() time.Time { return c.base.Add(time.Since(c.base)) }
 
-// wakeup wakes Run at the protocol's next deadline. Each step sets it, to a later
-// time too: an ack usually removes the next deadline, and resetting the timer costs less
-// than waking Run for nothing.
+// wakeup wakes Run at the protocol's next deadline. Each step resets the timer, even to a later
+// time: an ack usually cancels the next deadline, and a reset costs less than waking Run for
+// nothing.
 type wakeup struct {
 	timer   wait.Timer
 	due     time.Time // when timer fires; zero for never
-	longGap bool      // timer had not fired for restsAfter when it last did
-	rests   bool      // see wait.Timer
+	longGap bool      // the last two firings were restsAfter or more apart
+	rests   bool      // the node is idle, so the timer may trade precision for CPU time
 }
 
-// restsAfter is below the default GossipInterval. A deadline within a quarter of it is urgent, such as that of a refutation.
+// A node is considered idle if its timer fires restsAfter or more apart. That is less than the
+// default GossipInterval. Even an idle node needs a precise timer for a deadline within
+// restsAfter/4, such as that of a refutation.
 const restsAfter = 100 * time.Millisecond
 
-// lateAfter is the delay of the timer that shows a busy process.
+// A timer that fires lateAfter or more behind its time shows that the process is busy.
 const lateAfter = time.Millisecond
 
-// fired says that the timer has fired now, and before that at last. The node rests after a pause. One short gap does not
-// end that unless the process is busy, because on an idle node each probe falls between two polls of the Delegate.
+// fired records that the timer has fired at now, and before that at last. After a long gap the node
+// is considered idle. It stays so after one short gap, unless the process is busy: even on an idle
+// node, each probe splits the gap between two polls for the Delegate's broadcasts.
 func (a *wakeup) fired(last, now time.Time) {
 	longGap := now.Sub(last) >= restsAfter
 	oneShortGap := a.longGap && now.Sub(a.due) < lateAfter // in a busy process the timer is late

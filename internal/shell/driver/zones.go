@@ -6,12 +6,13 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// ZoneBatch is how many members askZones asks about in one call, because timers wait for that call. After a join
-// to a larger cluster, the remaining members have no zone until later steps of the timer have asked about them.
+// ZoneBatch is how many members askZones asks about in one call, because timers wait for that call.
+// After a join to a larger cluster, the remaining members have no zone until later steps of the
+// timer have asked about them.
 const ZoneBatch = 1024
 
-// askZones asks Config.Zone about members that are new or have changed, and tells the protocol. Only Run
-// calls it, so the answers arrive in the order of the records.
+// askZones gets the zones of new or changed members from Config.Zone, and stores them in the
+// protocol. Only Run calls it, so an older answer never overwrites a newer one.
 func (d *Driver) askZones(p Program) {
 	if !p.HasZones() {
 		return
@@ -28,7 +29,8 @@ func (d *Driver) askZones(p Program) {
 	})
 }
 
-// reportZone reports how many members this node prefers, if Config.Zone is set.
+// reportZone sets the gauge of members that this node prefers because of their zone, if Config.Zone
+// is set.
 func (d *Driver) reportZone(p Program) {
 	if p.HasZones() {
 		d.report.Meter.Report(meter.ZoneMembers, Get(d, (*core.Core).Zoning).Preferred)

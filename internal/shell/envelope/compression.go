@@ -5,7 +5,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The names of the algorithms, in settings and metrics.
+// The names of the compression algorithms, as they appear in settings and metrics.
 const (
 	LZW    = "lzw"
 	Snappy = "snappy"
@@ -34,7 +34,8 @@ func (c *Codec) compressStream(dst []byte, msg Message) []byte {
 	return dst
 }
 
-// countCompression counts a compression, and separately one that saved nothing.
+// countCompression counts a compression attempt, and also counts it as skipped if it saved no
+// bytes.
 func (c *Codec) countCompression(algo string, before, after int) {
 	c.meter.ReportCompression(meter.CompressAttempts, algo)
 	if after >= before {
@@ -42,7 +43,7 @@ func (c *Codec) countCompression(algo string, before, after int) {
 	}
 }
 
-// AlgorithmName returns the name of an algorithm of package wire.
+// AlgorithmName returns the name for a wire.Algo constant.
 func AlgorithmName(algo uint8) string {
 	switch algo {
 	case wire.AlgoLZW:

@@ -1,5 +1,5 @@
-// Package envelope wraps messages for the network and unwraps them: label, encryption, checksum and compression.
-// It does no I/O. The ciphers and the keys are in internal/seal.
+// Package envelope wraps messages for the network and unwraps them: label, encryption, checksum and
+// compression. It does no I/O. The ciphers and the keys are in internal/seal.
 //
 //	packet.go  WrapPacket and UnwrapPacket
 //	frame.go   Frames: the same for the messages of a stream
@@ -11,28 +11,30 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Settings are read for each packet and frame.
+// Settings are functions that return the current configuration. They are called for each packet and
+// frame.
 type Settings struct {
 	Label       func() (label string, skipCheck bool) // Config.Label and SkipInboundLabelCheck
 	Incoming    func() Incoming
 	Outgoing    func() Outgoing
-	Plain       func() bool   // there is neither a key nor compression
+	Plain       func() bool   // true if there is neither a key nor compression
 	Compression func() string // Snappy or LZW; empty for none
 }
 
-// Incoming says what this node accepts.
+// Incoming holds the settings for decrypting received messages.
 type Incoming struct {
 	Keys   *seal.Ring  // nil unless there is a key
-	Policy seal.Policy // the one in force
+	Policy seal.Policy // the encryption policy in force
 	Verify bool        // plaintext is refused; false without Keys
 }
 
-// Outgoing says how this node encrypts. With a fifth field it would not stay in registers.
+// Outgoing holds the settings for encrypting. Keep it at four fields: with a fifth, the compiler no
+// longer keeps it in registers.
 type Outgoing struct {
 	Keys     *seal.Ring // nil unless there is a key
 	Encrypt  bool       // Config.GossipVerifyOutgoing; false without Keys
 	Required bool       // Config.SealPolicy is SealRequired
-	Version  uint8      // seal.Padded or seal.Unpadded, for what is not sent in version 2
+	Version  uint8      // seal.Padded or seal.Unpadded; ignored in encryption version 2
 }
 
 // Codec wraps and unwraps the packets and frames of one node. Any goroutine may use it.
@@ -42,12 +44,12 @@ type Codec struct {
 	settings    Settings
 	name        string
 	label       []byte // Config.Label at Create, authenticated with everything sent
-	labelHeader []byte // header of every packet and stream, with the label; may be empty
+	labelHeader []byte // precedes every packet and stream; empty without a label
 	meter       *meter.Meter
 	slab        slab
 }
 
-// New returns the Codec of the node with that name. label must not be too long.
+// New returns the Codec of the named node. The caller must have checked the length of label.
 func New(settings Settings, name, label string, meter *meter.Meter) *Codec {
 	header, _ := wire.AppendLabel(nil, label)
 	return &Codec{Sealer: seal.NewSealer(), settings: settings, name: name, label: []byte(label), labelHeader: header, meter: meter}
@@ -56,7 +58,7 @@ func New(settings Settings, name, label string, meter *meter.Meter) *Codec {
 // Label returns the label that this node expects now, and whether it accepts others too.
 func (c *Codec) Label() (label string, skipCheck bool) { return c.settings.Label() }
 
-// Incoming returns what this node accepts now.
+// Incoming returns the current settings for decryption.
 func (c *Codec) Incoming() Incoming { return c.settings.Incoming() }
 
 // HasType reports whether msg is a message of that type.

@@ -20,39 +20,43 @@ import (
 //	inner     = compressed(message) | message
 //	message   = type[1] body
 //
-// The dialer sends the label header before its frame, the listener sends none. Both
-// authenticate encrypted frames with the label.
+// The dialer sends the label header before its frame, the listener sends none. Both authenticate
+// encrypted frames with the label.
 //
-// In version 2 of the encryption each frame is authenticated with the header of the frame before it.
+// In version 2 of the encryption each frame is authenticated with the header of the frame before
+// it.
 
 const (
 	// FrameHeaderLen is the size of the type and the length of an encrypted frame.
 	FrameHeaderLen = 1 + 4
 
-	// Compression shrinks a table to about an eighth, because its names and addresses are alike.
+	// tableShrinks is the expected compression ratio of a member list, whose names and addresses
+	// are much alike.
 	tableShrinks = 8
 )
 
-// maxFirstFrame is enough for a ping with two names, even if compression makes it longer.
+// maxFirstFrame bounds the first frame of a stream in encryption version 2. It is enough for a ping
+// with two names, even if compression makes it longer.
 const maxFirstFrame = 4*swim.MaxNameLen + 1024
 
-// alwaysCompressed is the size up to which a message stays compressed although that has made it longer, as in v0.7.0.
-// Random bytes grow by 37 %, which would take a large message over the limit of a frame.
+// A message of up to alwaysCompressed bytes is sent compressed even if that makes it longer, as in
+// hashicorp/memberlist. A larger one is not, because random bytes grow by 37 %, which could exceed
+// the size limit of a frame.
 const alwaysCompressed = 32 << 10
 
-// Errors of frames that are received.
+// Errors for received frames.
 var (
 	ErrFrameTooLarge = fmt.Errorf("%w: larger than allowed", reason.ErrMalformed)
 	ErrFrameEmpty    = fmt.Errorf("%w: empty frame", reason.ErrMalformed)
 )
 
-// Message is a message for a stream, in pieces. In one piece, a large table would
-// take more memory than all the rest of an exchange.
+// Message is a message to send on a stream. It is produced in pieces, because a large member list
+// in one buffer would take more memory than all the rest of a push/pull.
 type Message struct {
 	Size   int              // bytes of all pieces together
-	Pieces iter.Seq[[]byte] // each is valid until the next one; can be repeated
-	Plain  bool             // it is not worth compressing
-	Join   bool             // it is the table of a join
+	Pieces iter.Seq[[]byte] // a piece is valid until the next; may be iterated again
+	Plain  bool             // the message is not worth compressing
+	Join   bool             // the message is the member list of a join
 }
 
 // Whole returns a message of one piece.
@@ -60,7 +64,7 @@ func Whole(msg []byte) Message {
 	return Message{Size: len(msg), Pieces: func(yield func([]byte) bool) { yield(msg) }}
 }
 
-// AppendTo appends all pieces.
+// AppendTo appends the whole message to dst.
 func (o Message) AppendTo(dst []byte) []byte {
 	for piece := range o.Pieces {
 		dst = append(dst, piece...)
@@ -72,27 +76,30 @@ func (o Message) AppendTo(dst []byte) []byte {
 type Frames struct {
 	codec *Codec
 	own   bool   // this node opened the stream
-	chain *chain // nil unless the stream is in version 2 of the encryption
+	chain *chain // nil unless the stream uses encryption version 2
 
-	// openerLabel is the label that the other end sent when it opened the stream. It is nil
-	// if frames of the stream are authenticated with this node's label.
+	// openerLabel is the label that the dialer has sent. It is nil if frames of the stream are
+	// authenticated with this node's label.
 	openerLabel []byte
 }
 
-// Frames returns the state of a new stream. own says that this node has opened it.
+// Frames returns the framing state for a new stream. own is true if this node has opened the
+// stream.
 func (c *Codec) Frames(own bool) Frames { return Frames{codec: c, own: own} }
 
-// UseLabel authenticates the frames with the label that the opener has sent.
+// UseLabel makes f authenticate frames with the label that the dialer has sent, instead of this
+// node's.
 func (f *Frames) UseLabel(label string) { f.openerLabel = []byte(label) }
 
-// Chain puts a stream that this node has opened into version 2. to is the name of the other node, or empty.
+// Chain selects encryption version 2 for a stream that this node has opened. to is the name of the
+// other node, or empty.
 func (f *Frames) Chain(to string) { f.chain = &chain{to: to} }
 
-// Chained reports whether the stream is in version 2.
+// Chained reports whether the stream uses encryption version 2.
 func (f *Frames) Chained() bool { return f.chain != nil }
 
-// label returns the label that frames on the stream are authenticated with: the label of
-// this node or, with SkipInboundLabelCheck, the label that the opener of the stream uses.
+// label returns the label that frames on the stream are authenticated with: this node's or, with
+// SkipInboundLabelCheck, the dialer's.
 func (f *Frames) label() []byte {
 	if f.openerLabel != nil {
 		return f.openerLabel
@@ -100,21 +107,23 @@ func (f *Frames) label() []byte {
 	return f.codec.label
 }
 
-// chain links the frames of a stream in version 2.
+// chain is the state of a stream in encryption version 2, where each frame is authenticated with
+// the header of the previous frame.
 type chain struct {
 	to     string      // the name of the other node, or empty
-	frames uint8       // sent and received so far
-	last   seal.Header // of the last frame
+	frames uint8       // number of frames sent and received so far
+	last   seal.Header // header of the last frame
 	cipher seal.Cipher
 }
 
-// next counts a frame and returns its scope.
+// next counts a new frame, and returns the data with which the frame is authenticated.
 func (c *chain) next(label []byte, to string) *seal.Scope {
 	c.frames++
 	return &seal.Scope{Label: label, To: to, Frame: c.frames, Previous: c.last}
 }
 
-// Wrap compresses and encrypts a message, as the settings say. If they ask for neither, the frame is msg itself.
+// Wrap compresses and encrypts a message, as the settings say. If they ask for neither, the frame
+// is msg itself.
 func (f *Frames) Wrap(msg Message) (frame Message, err error) {
 	if msg.Size > wire.MaxDecompressed {
 		return frame, reason.MessageTooLarge(msg.Size, wire.MaxDecompressed)
@@ -135,7 +144,8 @@ func (f *Frames) Wrap(msg Message) (frame Message, err error) {
 	return Whole(b), err
 }
 
-// plaintext returns msg in one piece, which begins at the index body. room is the capacity for all but the message.
+// plaintext copies msg into a new buffer, at the offset body, and compresses it if compress is set.
+// room is the extra capacity for headers and encryption.
 func (f *Frames) plaintext(msg Message, compress bool, body, room int) []byte {
 	if !compress {
 		return msg.AppendTo(make([]byte, body, room+msg.Size))
@@ -147,12 +157,14 @@ func (f *Frames) plaintext(msg Message, compress bool, body, room int) []byte {
 	return b
 }
 
-// sealWhole encrypts a frame in version 0 or 1, in place. The message stands behind the room for the headers.
+// sealWhole encrypts a frame with encryption version 0 or 1, in place. frame must have room for the
+// headers before the message.
 func (f *Frames) sealWhole(out *Outgoing, frame []byte) ([]byte, error) {
 	body, version := FrameHeaderLen+seal.OldHeaderLen, out.Version
 	n := len(frame) - body + seal.OldOverhead(version)
 	if version == seal.Padded {
-		n -= (len(frame) - body) % seal.BlockSize // seal.OldOverhead counts a whole block of padding
+		// seal.OldOverhead assumes a whole block of padding.
+		n -= (len(frame) - body) % seal.BlockSize
 	}
 	if n > wire.MaxCiphertext {
 		return nil, reason.MessageTooLarge(n, wire.MaxCiphertext)
@@ -163,7 +175,7 @@ func (f *Frames) sealWhole(out *Outgoing, frame []byte) ([]byte, error) {
 	return out.Keys.Primary().SealOld(header, version, frame[body:], slices.Concat(header, f.label()))
 }
 
-// sealParts encrypts a frame in version 2.
+// sealParts encrypts a frame with encryption version 2, in parts that are authenticated separately.
 func (f *Frames) sealParts(key *seal.RingKey, plain []byte) ([]byte, error) {
 	c := f.chain
 	n := seal.FrameLen(len(plain))
@@ -179,7 +191,8 @@ func (f *Frames) sealParts(key *seal.RingKey, plain []byte) ([]byte, error) {
 	return c.cipher.SealParts(frame, plain), nil
 }
 
-// OpenWhole decrypts a frame in version 0 or 1. sealed is what follows its header.
+// OpenWhole decrypts a frame of encryption version 0 or 1. sealed is the data after the frame's
+// header.
 func (f *Frames) OpenWhole(ring *seal.Ring, header, sealed []byte) ([]byte, *seal.RingKey, error) {
 	plain, key, err := f.open(ring, header, sealed)
 	if err != nil && !errors.Is(err, reason.ErrDecrypt) {
@@ -203,11 +216,14 @@ func (f *Frames) open(ring *seal.Ring, header, sealed []byte) ([]byte, *seal.Rin
 	return ring.Open(sealed, slices.Concat(header, f.codec.label))
 }
 
-// OpenParts decrypts a frame in version 2, whose n bytes it gets from take. It opens each part as soon as the part has
-// arrived. So the node reads one part of a non-member's frame at most, and that takes none of the places for large frames.
+// OpenParts reads the remaining bytes of a frame with take, and decrypts them with encryption
+// version 2. It authenticates each part as soon as it has arrived. So a sender without the key can
+// make this node read only one part, and cannot use up the stream slots for large frames.
 func (f *Frames) OpenParts(ring *seal.Ring, remaining int, take func(remaining int) ([]byte, error)) (plain []byte, key *seal.RingKey, err error) {
 	if seal.FIPSOnly {
-		return nil, nil, seal.ErrFIPSOnly // without a chain the answer is in version 1, to which SealPreferred falls back
+		// f.chain stays nil, so the error is sent in version 1. A peer with SealPreferred then
+		// falls back to that version.
+		return nil, nil, seal.ErrFIPSOnly
 	}
 	if f.chain == nil {
 		if f.own {
@@ -227,7 +243,9 @@ func (f *Frames) OpenParts(ring *seal.Ring, remaining int, take func(remaining i
 	}
 	c := f.chain
 	scope := c.next(f.label(), f.codec.name)
-	c.last = seal.Header(header) // also if the frame is refused, so that the other node can open the error
+	// Store the header even if the frame is refused, so that the other node can decrypt the error
+	// response.
+	c.last = seal.Header(header)
 	key = ring.WithID(c.last.KeyID())
 	if key == nil {
 		return nil, nil, seal.UnknownKeyError(c.last.KeyID())
@@ -239,7 +257,7 @@ func (f *Frames) OpenParts(ring *seal.Ring, remaining int, take func(remaining i
 			return nil, nil, err
 		}
 		remaining -= len(part)
-		if cap(plain)-len(plain) < len(part) { // Open would copy all earlier parts for each new one
+		if cap(plain)-len(plain) < len(part) { // grow in large steps; Open would copy for each part
 			plain = slices.Grow(plain, len(part)+min(len(plain), remaining))
 		}
 		open := func() (ok bool) {

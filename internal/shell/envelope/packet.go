@@ -11,10 +11,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Buffers is memory for one packet after the other. The zero value is ready.
+// Buffers is scratch memory that is reused from packet to packet. The zero value is ready to use.
 type Buffers struct {
 	compressed []byte
-	cipher     *seal.Cipher // made for the first packet in version 2
+	cipher     *seal.Cipher // allocated for the first packet in encryption version 2
 }
 
 // Size returns how many bytes b keeps for compression.
@@ -27,9 +27,9 @@ func (b *Buffers) ownCipher() *seal.Cipher {
 	return b.cipher
 }
 
-// WrapPacket makes one packet of parts, in buf, which must be empty. If buf is too small,
-// WrapPacket allocates just as much as the packet needs, because a custom transport may keep
-// it. labelled is the length of the label header.
+// WrapPacket builds one packet from the messages in parts, in buf, which must be empty. If buf is
+// too small, WrapPacket allocates no more than the packet needs, because a custom transport may
+// keep it. labelled is the length of the label header.
 func (c *Codec) WrapPacket(buffers *Buffers, buf []byte, parts [][]byte, datagram *swim.Datagram) (framed []byte, labelled int, err error) {
 	out := c.settings.Outgoing()
 	checksum := datagram.Checksum
@@ -66,7 +66,7 @@ func (c *Codec) WrapPacket(buffers *Buffers, buf []byte, parts [][]byte, datagra
 	} else {
 		buf = wire.AppendCompound(buf, parts)
 	}
-	// The receiver looks for a challenge before it decompresses.
+	// A challenge is never compressed, because the receiver looks for one before it decompresses.
 	if msg := buf[body:]; wire.MayShrink(msg) && !HasType(msg, wire.TypeChallenge) {
 		if algo := c.settings.Compression(); algo != "" {
 			buffers.compressed = c.compress(buffers.compressed[:0], msg, algo)
@@ -87,8 +87,8 @@ func (c *Codec) WrapPacket(buffers *Buffers, buf []byte, parts [][]byte, datagra
 	return buf, labelled, err
 }
 
-// WrapPlain is a shorter way for a packet with one user message, which a custom transport will own. It
-// returns nil if packets are encrypted or compressed.
+// WrapPlain is a fast path of WrapPacket for a single user message to a custom transport, which
+// will own the result. It returns nil if packets are encrypted or compressed.
 func (c *Codec) WrapPlain(msg []byte, checksum bool) (framed []byte, labelled int) {
 	if !c.settings.Plain() {
 		return nil, 0
@@ -135,16 +135,18 @@ func (out Outgoing) packetKey(d *swim.Datagram) (key *seal.RingKey, version2 boo
 	return key, version2, nil
 }
 
-// Opened says how a packet was encrypted. Key, Sealing and Header are zero for plaintext.
+// Opened describes how a received packet was encrypted. Key, Sealing and Header are zero for
+// plaintext.
 type Opened struct {
 	Key     seal.KeyID
 	Sealing swim.Sealing
-	Header  seal.Header // of version 2
-	Policy  seal.Policy // in force when the packet was unwrapped
+	Header  seal.Header // set only for encryption version 2
+	Policy  seal.Policy // the policy in force when the packet was unwrapped
 }
 
-// UnwrapPacket removes the label, decrypts the packet in place and checks its checksum. It fills in o, which must be
-// zero. If the packet must not be used, why is the reason to count; reason.Decrypt stands for all errors of decryption.
+// UnwrapPacket removes the label, decrypts the packet in place and checks its checksum. It fills in
+// o, which must be zero. After an error, why is the reason under which to count the drop; it is
+// reason.Decrypt for all decryption errors.
 func (c *Codec) UnwrapPacket(p *Buffers, o *Opened, b []byte, received time.Time) (body []byte, why reason.Reason, err error) {
 	label, b, err := wire.CutLabel(b)
 	if err != nil {
@@ -168,7 +170,7 @@ func (c *Codec) UnwrapPacket(p *Buffers, o *Opened, b []byte, received time.Time
 			key.CountOpened(received)
 		case in.Verify:
 			return nil, reason.Decrypt, err
-		default: // b may be in plaintext
+		default: // plaintext is allowed, so try b as plaintext
 		}
 	}
 	b, err = wire.CutChecksum(b)
@@ -178,7 +180,7 @@ func (c *Codec) UnwrapPacket(p *Buffers, o *Opened, b []byte, received time.Time
 	return b, 0, nil
 }
 
-// decrypt opens a packet in any version of the encryption. If it fails and keep is set, b is unchanged.
+// decrypt decrypts a packet of any encryption version. If it fails and keep is set, b is unchanged.
 func (c *Codec) decrypt(p *Buffers, o *Opened, ring *seal.Ring, b, label []byte, keep bool) (plain []byte, key *seal.RingKey, err error) {
 	if keep && (seal.IsVersion2(b) || len(b) > seal.MaxIntact) {
 		b = bytes.Clone(b)
@@ -196,7 +198,7 @@ func (c *Codec) decrypt(p *Buffers, o *Opened, ring *seal.Ring, b, label []byte,
 	return plain, key, err
 }
 
-// openNew decrypts a packet in version 2, in place.
+// openNew decrypts a packet of encryption version 2, in place.
 func (c *Codec) openNew(p *Buffers, o *Opened, ring *seal.Ring, b, label []byte) ([]byte, *seal.RingKey, error) {
 	if len(b) <= seal.Overhead {
 		return nil, nil, fmt.Errorf("%w: %d bytes", seal.ErrShort, len(b))

@@ -2,11 +2,13 @@ package envelope
 
 import "sync/atomic"
 
-// slab hands out memory for short packets that a custom transport will own. One allocation serves many
-// of them, and no byte is handed out twice. The zero value is ready, and any goroutine may use it.
+// slab hands out memory for short packets that a custom transport will own. One allocation serves
+// many of them, and no byte is handed out twice. The zero value is ready, and any goroutine may use
+// it.
 type slab struct{ block atomic.Pointer[slabBlock] }
 
-// slabBlock takes 3 KiB, about two full packets, because a packet that is kept also keeps its block.
+// slabBlock is one allocation of a slab. It has only 3 KiB, about two full packets, because a
+// transport that keeps one packet keeps the whole block in memory.
 type slabBlock struct {
 	used  atomic.Int64
 	bytes [3064]byte

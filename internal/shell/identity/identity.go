@@ -1,11 +1,12 @@
-// Package identity signs the records of this node, and checks the signatures and certificates of other members.
-// Both happen outside the driver's lock. The protocol decides which member may hold which key.
+// Package identity signs the records of this node, and checks the signatures and certificates of
+// other members. Both happen outside the driver's lock. The protocol decides which member may hold
+// which key.
 //
 // Signature checks in gossip have a rate limit, so a flood takes a bounded share of the CPU. While
-// a malicious member exhausts that limit, joining nodes spread by push/pulls only, and with Require
-// a leave message counts as a failure. The flood can also remove a joining node for a while, at
-// nodes that have not heard from it yet. If that node has a certificate, the attacker must forge
-// sessions of encryption version 2 as well.
+// a malicious member exhausts that limit, the records of joining nodes spread only by push/pull,
+// and with Require a member that leaves is reported as failed. The flood can also remove a joining
+// node for a while, at nodes that have not heard from it yet. If that node has a certificate, the
+// attacker must forge sessions of encryption version 2 as well.
 //
 // No signature covers the messages of the Channel, or the flag that advertises it.
 package identity
@@ -34,11 +35,11 @@ type Settings struct {
 	Label       string
 }
 
-// Identity is Config.Identity as it was at Create, and what this node needs to use it.
+// Identity signs and verifies records, using a copy of Config.Identity made at Create.
 type Identity struct {
 	key         crypto.Signer
-	public      []byte // of key
-	certificate []byte // or nil
+	public      []byte // public half of key
+	certificate []byte // may be nil
 	authorities []ed25519.PublicKey
 	require     bool
 	label       []byte
@@ -48,8 +49,8 @@ type Identity struct {
 	report *report.Reporter
 	life   *life.Life
 
-	mu                     sync.Mutex   // leaf
-	gossip, pushed, pulled rate.Limiter // see checksPerSecond
+	mu                     sync.Mutex   // leaf lock
+	gossip, pushed, pulled rate.Limiter // each allows checksPerSecond signature checks
 }
 
 // New returns the Identity of a node. It copies the settings.
@@ -66,7 +67,7 @@ func (id *Identity) Expired() bool {
 	return len(id.certificate) > 0 && !time.Now().Before(Until(id.certificate))
 }
 
-// WarnIfCertificateEnds logs that the certificate has expired, or will soon.
+// WarnIfCertificateEnds logs a warning if the certificate has expired or will expire soon.
 func (id *Identity) WarnIfCertificateEnds() {
 	switch {
 	case id.Expired():

@@ -15,7 +15,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// PublicKeyOf returns nil unless key is an Ed25519 key.
+// PublicKeyOf returns the public half of key, or nil if key is not an Ed25519 key.
 func PublicKeyOf(key crypto.Signer) ed25519.PublicKey {
 	private, ok := key.(ed25519.PrivateKey)
 	wrongSize := ok && len(private) != ed25519.PrivateKeySize // Public may panic then
@@ -28,8 +28,8 @@ func PublicKeyOf(key crypto.Signer) ed25519.PublicKey {
 	return nil
 }
 
-// ParseKey returns the first Ed25519 private key among the PEM blocks in text. Its error says what text has instead, and
-// what to do. It quotes nothing.
+// ParseKey returns the first Ed25519 private key among the PEM blocks in text. If there is none,
+// the error says what text contains instead and what to do. The error never quotes text.
 func ParseKey(text string) (ed25519.PrivateKey, error) {
 	const makeOne = `name a file that does not exist yet, or make one with "openssl genpkey -algorithm ed25519"`
 	otherAlgorithm := false
@@ -54,12 +54,13 @@ func ParseKey(text string) (ed25519.PrivateKey, error) {
 	return nil, errors.New("check the path, or restore the file")
 }
 
-// Until returns when a certificate ends.
+// Until returns when a certificate expires.
 func Until(certificate []byte) time.Time {
 	return time.Unix(wire.Credential{Certificate: certificate}.Until(), 0).UTC()
 }
 
-// Sign signs a statement. It checks the signature, because the program's signer may return a wrong one.
+// Sign signs a statement. It checks the signature, because the program's signer may return a wrong
+// one.
 func Sign(key crypto.Signer, statement []byte) ([]byte, error) {
 	signature, err := key.Sign(rand.Reader, statement, crypto.Hash(0))
 	if err != nil {
@@ -71,7 +72,8 @@ func Sign(key crypto.Signer, statement []byte) ([]byte, error) {
 	return signature, nil
 }
 
-// Certified reports whether one of the authorities has signed the certificate in c, for that label and name.
+// Certified reports whether one of the authorities has signed the certificate in c, for the given
+// cluster label and member name.
 func Certified(authorities []ed25519.PublicKey, label, name []byte, c wire.Credential) bool {
 	statement := wire.MemberStatement(label, name, c.Key, uint32(c.Until()))
 	return slices.ContainsFunc(authorities, func(authority ed25519.PublicKey) bool {

@@ -16,12 +16,13 @@ import (
 )
 
 const (
-	// signInterval limits the rate of signatures, because each accusation causes one, and all members must check it.
+	// signInterval is the minimum time between two signatures. Each refutation needs a new
+	// signature, which all members must check, so their rate is limited.
 	signInterval = 50 * time.Millisecond
 	signRetry    = time.Second
 )
 
-// Wake says that a statement waits for its signature.
+// Wake tells signLoop that the protocol has a statement to sign.
 func (id *Identity) Wake() {
 	select {
 	case id.unsigned <- struct{}{}:
@@ -58,8 +59,8 @@ func (id *Identity) signStatement(s *core.Statement) (err error) {
 	return err
 }
 
-// signLoop signs the statements of the protocol. Introduce starts it. It ends with the context of the node, or when the
-// signer returns after that; Shutdown waits for it as a worker.
+// signLoop signs the protocol's statements. Introduce starts it as a worker. It ends with the
+// node's context, but not before a running call of the signer has returned.
 func (id *Identity) signLoop() {
 	for {
 		select {
@@ -71,7 +72,7 @@ func (id *Identity) signLoop() {
 	}
 }
 
-// signNext signs the statement that waits, and returns the pause that must follow.
+// signNext signs the pending statement, if any, and returns how long to wait before the next one.
 func (id *Identity) signNext() time.Duration {
 	statement := driver.Get(id.driver, (*core.Core).Unsigned)
 	if statement == nil {

@@ -16,17 +16,21 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A node with an Identity checks signatures and certificates before the step. The protocol believes every
-// signature that it gets. So this file drops a record with a wrong signature, and removes a signature that it has
-// not checked.
+// A node with an Identity checks signatures and certificates before it passes a message to the
+// protocol, which accepts every signature that it gets. So the code in this file drops a record
+// with a wrong signature, and strips any signature that it has not checked.
 
-// checksPerSecond bounds the records that this node checks. Gossip, the push/pulls of other nodes and this node's own
-// have one such limit each. With certificates, each takes a tenth of a processor at the limit. Answers to this
-// node's inquiries and to its own Join have no limit. Nor has the first record in the answer to a push/pull, because
-// that may be a suspect's refutation, and a liar's long answer can use up the limit.
+// checksPerSecond limits the signature checks. Gossip, push/pulls started by other nodes, and
+// push/pulls started by this node each have such a limit. With certificates, each takes a tenth of
+// a CPU at the limit.
+//
+// Answers to this node's record queries and to its own Join are exempt. So is the first record in
+// the answer to a push/pull, because it may be a suspect's refutation, and a malicious member can
+// use up the limit with a long answer.
 const checksPerSecond = 1000
 
-// mayCheck reports whether l allows another check, and counts a drop if not. A nil l allows every check.
+// mayCheck reports whether l allows another signature check, and counts a drop if not. A nil l
+// allows every check.
 func (id *Identity) mayCheck(l *rate.Limiter) bool {
 	id.mu.Lock()
 	ok := l == nil || l.Take(time.Now(), time.Second/checksPerSecond, time.Second)
@@ -42,14 +46,15 @@ func (id *Identity) CheckGossip(a *wire.Alive) bool {
 	return id.verify(a, &id.gossip)
 }
 
-// CheckStates returns those of the states of a push/pull that may go to the protocol. asked says that this node has
-// asked for them. own says that they begin with the record of the other node, which has no limit.
+// CheckStates returns the states of a push/pull that may go to the protocol. asked is true if this
+// node started the push/pull. own is true if the first state is the sender's own record, which is
+// exempt from the rate limit.
 func (id *Identity) CheckStates(o core.Origin, states []wire.NodeState, asked, own bool) []wire.NodeState {
 	kept := states[:0]
 	for i, s := range states {
 		limit := &id.pushed
 		switch {
-		case o.Trusted(), own && i == 0: // this node joins, or this is the other node's own record
+		case o.Trusted(), own && i == 0: // this node's own Join, or the sender's own record
 			limit = nil
 		case asked:
 			limit = &id.pulled
@@ -62,9 +67,10 @@ func (id *Identity) CheckStates(o core.Origin, states []wire.NodeState, asked, o
 	return kept
 }
 
-// verify reports whether a record may go to the protocol. It does not check old updates, and most copies are old.
-// Beyond the limit, it removes the signature from a known member's record. The protocol then asks that member,
-// so a flood of records hides no refutation.
+// verify reports whether a record may go to the protocol. It skips the signature check if the
+// record is not newer than the known one, as is usual, or if the rate limit is exceeded. It then
+// strips the signature, and passes the record only if its member is known. The protocol asks that
+// member for a signed record if needed, so a flood of records cannot hide a refutation.
 func (id *Identity) verify(a *wire.Alive, limit *rate.Limiter) bool {
 	if c, ok := wire.CredentialOf(a.Vsn); ok && c.Signature == nil {
 		return true
@@ -72,7 +78,8 @@ func (id *Identity) verify(a *wire.Alive, limit *rate.Limiter) bool {
 	var known, old bool
 	id.driver.Read(func(s *core.Core) { known, old = s.Compare(a) })
 	if !old && id.mayCheck(limit) {
-		// This node must refute a forged record of itself, because members without an Identity believe it.
+		// A forged record about this node is passed on without its signature. This node must refute
+		// it, because members without an Identity accept it.
 		if ok := id.passes(a, id.check(a)); ok || string(a.Node) != id.driver.Name() {
 			return ok
 		}
@@ -97,7 +104,7 @@ func (id *Identity) check(a *wire.Alive) error {
 	return nil
 }
 
-// passes reports whether err, the result of check, is nil. If not, it counts and logs the record as refused.
+// passes reports whether err is nil. Otherwise it counts and logs that the record a is refused.
 func (id *Identity) passes(a *wire.Alive, err error) bool {
 	if err != nil {
 		id.report.Refused(id.report.ReasonOf(err), string(a.Node[:min(len(a.Node), swim.MaxNameLen)]), err)
@@ -117,7 +124,7 @@ func (id *Identity) CheckAnswer(in *swim.Message) (bool, error) {
 	return id.passes(&in.Alive, id.check(&in.Alive)), nil
 }
 
-// CheckLeave removes the signature of a dead message, unless it is right.
+// CheckLeave strips the signature from a dead message, unless it has verified that signature.
 func (id *Identity) CheckLeave(d *wire.Dead) {
 	if len(d.Sig) == 0 {
 		return
@@ -135,7 +142,8 @@ func (id *Identity) CheckLeave(d *wire.Dead) {
 	}
 }
 
-// CheckJoin returns an error if this node would refuse the other node of a join. a is its record.
+// CheckJoin returns an error if this node refuses the identity of the other node of a join, whose
+// record is a.
 func (id *Identity) CheckJoin(a *wire.Alive) (err error) {
 	err = id.check(a)
 	if err == nil {
@@ -158,7 +166,7 @@ func (id *Identity) CheckJoin(a *wire.Alive) (err error) {
 // Authorities returns the keys that this node trusts. The caller must not modify them.
 func (id *Identity) Authorities() []ed25519.PublicKey { return id.authorities }
 
-// HasCertified reports whether authority has signed the present certificate of a member.
+// HasCertified reports whether authority has signed the current certificate of the named member.
 func (id *Identity) HasCertified(authority ed25519.PublicKey, name string) bool {
 	c := driver.Get(id.driver, func(s *core.Core) wire.Credential { return s.Shown(name) })
 	return c.Certificate != nil && Certified([]ed25519.PublicKey{authority}, id.label, []byte(name), c)

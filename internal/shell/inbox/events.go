@@ -13,22 +13,23 @@ import (
 )
 
 // eventQueue holds the notices that wait for the Events, Conflict and Ping delegates. The protocol
-// does not wait for a slow delegate, so the queue grows behind one; swim.Backlog bounds it.
+// does not wait for a slow delegate, so the queue may grow, up to the limit of swim.Backlog.
 // Status.EventBacklog shows its length.
 type eventQueue struct {
-	mu       sync.Mutex // its holder locks nothing but view.mu, progress and the Startup
+	mu       sync.Mutex // while holding it, lock only view.mu, progress and Startup
 	backlog  swim.Backlog
 	active   bool                 // deliverNext runs or is about to start
 	stopped  bool                 // nothing is delivered any more
-	callback stacktrace.Goroutine // the goroutine of the callback in progress, 0 if there is none
-	progress wait.Progress        // counts the notices that were queued and delivered
+	callback stacktrace.Goroutine // goroutine of the running callback, or 0
+	progress wait.Progress        // counts queued and delivered notices
 
-	// unseen is the member that the notice in progress changes, until that is published. Readers load it without mu.
+	// unseen is the member's new record while its notice is being delivered but is not yet
+	// published. Readers load it without mu.
 	unseen       atomic.Pointer[swim.Record]
-	growth       int // what unseen adds to the number of members
+	growth       int // change in the number of members once unseen is published
 	expiredWaits expiredWaits
 
-	subscriptions []*subscription // see Subscribe
+	subscriptions []*subscription
 }
 
 // Notices queues the notices of one step. The caller must hold the driver's lock, so that
@@ -64,7 +65,7 @@ func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
 		}
 		at := swim.Position{Number: q.progress.Last() + 1}
 		if n.Kind == swim.NoticeLeave && n.Node.Name != b.name {
-			at.After = b.messages.progress.Last() // see wait.Progress
+			at.After = b.messages.progress.Last() // earlier user messages go first
 			b.Startup.AllowMessages()
 		}
 		if !q.backlog.Push(n, at) {
@@ -78,8 +79,9 @@ func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
 	return start
 }
 
-// publishQuietly publishes a notice that is no event, and reports whether it has. A refutation that the program must
-// be told of becomes an update instead: see suspects. The caller must hold events.mu.
+// publishQuietly publishes a notice that causes no event, and reports whether it has done so. If
+// the notice is a refutation that needs an event (suspects.needsEvent), publishQuietly turns it
+// into a NoticeUpdate instead. The caller must hold events.mu.
 func (b *Inbox) publishQuietly(n *swim.Notice) bool {
 	if n.Kind != swim.NoticeChanged {
 		return false
@@ -91,7 +93,9 @@ func (b *Inbox) publishQuietly(n *swim.Notice) bool {
 	return false
 }
 
-// publish shows a change to readers and subscriptions, unless view.publish refuses it. The caller must hold events.mu.
+// publish applies a notice to the list that Members returns, and notifies the subscriptions. It
+// returns false, and does neither, for a refutation that must first become an event. The caller
+// must hold events.mu.
 func (b *Inbox) publish(n *swim.Notice) bool {
 	if n.Node.Name == b.name {
 		b.self.Store(&n.Node.Node)
@@ -107,7 +111,8 @@ func (b *Inbox) publish(n *swim.Notice) bool {
 	return true
 }
 
-// Deliver starts to deliver the notices. It may be called only if Notices has asked for it.
+// Deliver starts a goroutine that delivers the notices. It may be called only if Notices has
+// returned true.
 func (b *Inbox) Deliver() {
 	if b.life.EnterWork() {
 		go b.deliverNext()
@@ -117,12 +122,14 @@ func (b *Inbox) Deliver() {
 // burst is how many notices must wait before their callbacks share a goroutine.
 const burst = 4
 
-// deliverNext tells the delegate of the oldest notice and then, if another one waits, starts
-// itself again. So callbacks run one at a time, and CurrentCallback knows each, and the goroutines that it
-// starts, by its goroutine. Reading that goroutine's number is most of the cost of an event. So the callbacks of a
-// burst share one, for as long as none can have started another.
+// deliverNext delivers the oldest notice and then, if another one waits, starts itself on a new
+// goroutine. So callbacks run one at a time, each with its own goroutine id, by which
+// CurrentCallback recognizes the callback and the goroutines that it starts. Reading that id is
+// most of the cost of an event. So the callbacks of a burst share one goroutine, until the process
+// starts any other.
 //
-// Shutdown waits for the callback in progress, but only life.Grace, because it may be the caller of Shutdown.
+// Shutdown waits for the running callback only for life.Grace, because it may be the caller of
+// Shutdown.
 func (b *Inbox) deliverNext() {
 	defer b.life.LeaveWork()
 	self := stacktrace.Current()
@@ -142,8 +149,8 @@ func (b *Inbox) deliverNext() {
 	}
 }
 
-// deliver tells the delegate of the oldest notice. It sets more if another one waits, even if the callback ends
-// its goroutine, as testing.T.FailNow does.
+// deliver passes the oldest notice to its delegate. It sets *more if another notice waits, even if
+// the callback ends its goroutine, as testing.T.FailNow does.
 func (b *Inbox) deliver(self stacktrace.Goroutine, more *bool) {
 	b.messages.progress.AwaitBriefly(b.events.nextAfter())
 	n, ok := b.next(self)
@@ -165,7 +172,7 @@ func (b *Inbox) deliver(self stacktrace.Goroutine, more *bool) {
 	}
 }
 
-// nextAfter returns the user message that must be delivered before the next notice.
+// nextAfter returns the number of the user message that must be delivered before the next notice.
 func (q *eventQueue) nextAfter() uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -184,7 +191,7 @@ func (b *Inbox) next(callback stacktrace.Goroutine) (n swim.Notice, ok bool) {
 	}
 	q.active = ok
 	if !ok {
-		q.advance() // the last notice may have been merged away since finish
+		q.advance() // the backlog may have merged its last notice since finish
 		return n, false
 	}
 	if n.Kind.ChangesList() && !b.publishQuietly(&n) {
@@ -209,8 +216,8 @@ func (b *Inbox) show(n *swim.Notice) {
 	q.growth = 0
 }
 
-// finish ends the notice in progress, and the waits for it. It reports whether another
-// notice waits.
+// finish marks the current notice as delivered, and wakes the goroutines that wait for it. It
+// reports whether another notice waits.
 func (q *eventQueue) finish() (more bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -220,8 +227,8 @@ func (q *eventQueue) finish() (more bool) {
 	return q.active
 }
 
-// advance ends the waits for all notices that are older than those in the queue. The
-// caller must hold mu.
+// advance wakes the goroutines that wait for notices older than the oldest queued one. The caller
+// must hold q.mu.
 func (q *eventQueue) advance() {
 	done := q.progress.Last()
 	if next, ok := q.backlog.Oldest(); ok {
@@ -232,7 +239,7 @@ func (q *eventQueue) advance() {
 	q.progress.FinishTo(done)
 }
 
-// stop ends delivery and all waits.
+// stop ends delivery, and wakes all waiting goroutines.
 func (q *eventQueue) stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -243,22 +250,21 @@ func (q *eventQueue) stop() {
 }
 
 // CallbackTimeout is how long Join, Leave and UpdateNode wait for one callback. After that the
-// callback counts as blocked: it may be waiting for their caller.
+// callback is considered blocked: it may be waiting for their caller.
 const CallbackTimeout = life.BlockedAfter
 
-// CurrentCallback returns the event callback in progress, if the caller is that callback or a
-// goroutine that the callback has started. Otherwise it returns 0. Methods that end with
+// CurrentCallback returns the goroutine of the running event callback, if the caller is that
+// callback or a goroutine that it has started. Otherwise it returns 0. Methods that end with
 // AwaitEvents call it first.
 //
-// Only the number of the goroutine tells such a call from other calls, because these methods have
-// no argument for it. Without the numbers, a call from within a callback would wait for
-// CallbackTimeout.
+// Only the goroutine id shows that such a method is called from within a callback. Without it, the
+// method would wait for its own caller until CallbackTimeout.
 func (b *Inbox) CurrentCallback() stacktrace.Goroutine {
 	b.events.mu.Lock()
 	callback := b.events.callback
 	b.events.mu.Unlock()
 	if callback == 0 {
-		return 0 // the usual case
+		return 0 // the common case
 	}
 	if self, starter := stacktrace.CurrentAndStarter(); callback != self && callback != starter {
 		return 0
@@ -266,13 +272,12 @@ func (b *Inbox) CurrentCallback() stacktrace.Goroutine {
 	return callback
 }
 
-// AwaitEvents waits until everything decided so far has been delivered and published, so that the
-// changes of a method are visible when the method returns. It returns false if it has given up:
-// because ctx has ended, or because one callback took longer than patience, where 0 means no
-// limit.
+// AwaitEvents waits until all notices so far have been delivered and published, so that the changes
+// made by a method are visible when the method returns. It returns false if ctx ends, or if one
+// callback takes longer than timeout. A timeout of 0 means no limit.
 //
 // within is what CurrentCallback returned when the method began. While that callback runs,
-// AwaitEvents does not wait, because the callback waits for the method.
+// AwaitEvents returns false at once, because the callback is waiting for the method.
 func (b *Inbox) AwaitEvents(ctx context.Context, within stacktrace.Goroutine, timeout time.Duration) bool {
 	q := &b.events
 	q.mu.Lock()
@@ -282,7 +287,8 @@ func (b *Inbox) AwaitEvents(ctx context.Context, within stacktrace.Goroutine, ti
 	return !own && q.progress.Await(ctx, last, timeout)
 }
 
-// Delivered returns a function that reports whether the events that wait now have been delivered.
+// Delivered returns a function that reports whether all events queued before the call of Delivered
+// have been delivered.
 func (b *Inbox) Delivered() func() bool {
 	last := b.events.progress.Last()
 	return func() bool { return b.events.progress.IsDone(last) }

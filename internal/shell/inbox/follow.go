@@ -7,8 +7,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Follow calls yield with the list now and after each change, until yield returns false. Otherwise it returns why it
-// has ended. It keeps no backlog, so changes during a call of yield cause one more call.
+// Follow calls yield with the member list now and after each change. It returns nil if yield
+// returns false, and an error if ctx ends or the node shuts down. All changes during one call of
+// yield cause just one more call.
 func (b *Inbox) Follow(ctx context.Context, yield func([]*swim.Node) bool) error {
 	for ctx.Err() == nil {
 		if b.life.Closing() {
@@ -27,7 +28,7 @@ func (b *Inbox) Follow(ctx context.Context, yield func([]*swim.Node) bool) error
 	return context.Cause(ctx)
 }
 
-// nextChange returns a channel that the next change of the list closes.
+// nextChange returns a channel that is closed at the next change of the list.
 func (v *view) nextChange() <-chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -6,19 +6,21 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// heldCalls has the calls of the program that a layer.PacketLayer holds. While they are few, they
-// keep their places among the user messages. But a layer may hold calls for minutes, so beyond
-// maxInOrder the calls take turns with batches of messages. A call never overtakes a message.
+// A layer.PacketLayer, such as package broadcast, takes user messages as they arrive, and defers
+// (holds) its calls of the program. heldCalls queues these calls among the ordinary user messages.
+// Up to maxInOrder calls keep their order. More may be minutes of work, so they alternate with
+// batches of messages. A call never overtakes a message.
 //
-// A turn is one call while nothing is lost, because the layer has more room than the message queue.
-// If that queue overflows anyway, or over maxHeld calls wait, a turn is as long as the batch was.
+// Normally just one call runs between two batches, because the layer has more room than the message
+// queue. If that queue overflows anyway, or more than maxHeld calls wait, the calls get as much
+// time as the last batch took.
 type heldCalls struct {
 	queue wait.Queue[hold]
-	count int // of all holds
+	count int // total number of calls in queue
 
-	batchBegan time.Time // zero unless a batch that may have overtaken calls is being delivered
+	batchBegan time.Time // start of the current batch if it may overtake calls, or zero
 	dropped    uint64    // messageQueue.dropped at batchBegan
-	turnEnds   time.Time // until then no message overtakes a call
+	turnEnds   time.Time // until this time no message overtakes a call
 }
 
 const (
@@ -27,19 +29,20 @@ const (
 	// maxHeld is the backlog at which package broadcast slows its senders down.
 	maxHeld = 8000
 
-	// maxTurn keeps one NotifyMsg that has blocked from delaying the messages for as long again.
+	// maxTurn limits the time that the calls get after a batch. Without it, one blocked NotifyMsg
+	// would delay the next messages for as long again.
 	maxTurn = time.Second
 )
 
-// hold is the calls that one message has caused.
+// hold represents the calls that the layer has deferred for one message.
 type hold struct {
 	calls  int
-	behind uint64 // how many user messages were queued before
+	behind uint64 // number of user messages that were queued before it
 	after  uint64 // number of the event that must be delivered first
 }
 
-// Hold queues the calls that a layer.PacketLayer holds. They do not count towards
-// Config.HandoffQueueDepth, because the layer bounds them. held must be positive.
+// Hold queues a positive number of calls that a layer.PacketLayer has deferred. They do not count
+// towards Config.HandoffQueueDepth, because the layer bounds them.
 func (b *Inbox) Hold(held int) {
 	b.messages.mu.Lock()
 	b.pushHold(held)
@@ -56,7 +59,7 @@ func (b *Inbox) release() {
 	}
 }
 
-// pushHold needs the lock of the message queue.
+// pushHold queues held calls. The caller must hold b.messages.mu.
 func (b *Inbox) pushHold(held int) {
 	q := &b.messages
 	after := b.events.progress.Last()
@@ -67,7 +70,8 @@ func (b *Inbox) pushHold(held int) {
 	}
 }
 
-// beginTurn follows the delivery of a batch. If that has kept calls waiting, their turn begins.
+// beginTurn is called after each batch of messages. It reports whether a held call must go next,
+// because the batch may have overtaken it.
 func (h *heldCalls) beginTurn(dropped uint64) (begun bool) {
 	if h.batchBegan.IsZero() {
 		return false
@@ -79,7 +83,8 @@ func (h *heldCalls) beginTurn(dropped uint64) (begun bool) {
 	return true
 }
 
-// mayBeOvertaken reports whether many calls are held, and their turn is over.
+// mayBeOvertaken reports whether messages may overtake the held calls: more than maxInOrder are
+// held, and turnEnds has passed.
 func (h *heldCalls) mayBeOvertaken() bool {
 	return h.count > maxInOrder && !time.Now().Before(h.turnEnds)
 }
@@ -94,7 +99,8 @@ func (q *messageQueue) messageIsNext(events *wait.Progress, mayOvertake bool) bo
 	return overtakes || !q.held.isDue(q.taken)
 }
 
-// isDue reports whether a call waits, and all messages before it are among the taken ones.
+// isDue reports whether a call waits, and all messages before it have left the queue. taken is the
+// number of messages that have left it.
 func (h *heldCalls) isDue(taken uint64) bool {
 	return h.count > 0 && h.queue.First().behind <= taken
 }

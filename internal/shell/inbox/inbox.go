@@ -1,7 +1,9 @@
-// Package inbox hands events and user data to the program, in order, and holds the list that Members copies.
+// Package inbox delivers events and user data to the program, in order, and holds the list that
+// Members copies.
 //
-// A notice is a change that the protocol has decided, and becomes an event. To publish a notice is to let it change
-// the list. User data is what the programs of other nodes send: messages, and the states of push/pulls.
+// A notice is a change that the protocol has decided. Most notices become events, such as
+// NotifyJoin. To publish a notice is to apply it to the list. User data is what the programs of
+// other nodes send: messages, and the user states of push/pulls.
 package inbox
 
 import (
@@ -13,12 +15,14 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Program is what the Inbox needs of the user's code. Only Wants may be called under a lock.
+// Program is the part of the user's code that the Inbox calls. Only Wants may be called under a
+// lock.
 type Program interface {
 	// Wants reports whether the delegate for this kind of notice is set.
 	Wants(kind swim.NoticeKind) bool
 
-	// Notify tells that delegate. ToChannel reports whether it sends events to a channel.
+	// Notify calls the delegate for n. ToChannel reports whether the EventDelegate sends events to
+	// a channel.
 	Notify(n swim.Notice)
 	ToChannel() bool
 
@@ -26,21 +30,22 @@ type Program interface {
 	HasDelegate() bool
 	MergeRemoteState(state []byte, join bool)
 
-	// NotifyMsg is called inside a life.Call, which may be one for several messages.
+	// NotifyMsg is called inside a life.Call, which may cover several messages.
 	NotifyMsg(msg []byte)
 
-	// Release is that of layer.PacketLayer, and is called like NotifyMsg.
+	// Release calls layer.PacketLayer.Release. Like NotifyMsg, it is called inside a life.Call.
 	Release() (more bool)
 }
 
-// Settings read the Config.
+// Settings are functions that read the current Config.
 type Settings struct {
 	Depth          func() int           // how many user messages from packets may wait
-	MembersWait    func() time.Duration // see read.go
-	HideSuspicions func() bool          // see suspects.go
+	MembersWait    func() time.Duration // how long a reader waits for an event callback
+	HideSuspicions func() bool          // the program sees suspects as alive
 }
 
-// Inbox holds what waits for the program, and the members that the program knows of.
+// Inbox holds the events and user data that wait for the program, and the member list as the
+// program sees it.
 type Inbox struct {
 	Startup *Startup
 
@@ -65,7 +70,7 @@ func New(s Settings, p Program, startup *Startup, self *swim.Node, l *life.Life,
 	return b
 }
 
-// Stop drops what waits, and ends delivery and all waits.
+// Stop drops all queued events and messages, ends delivery, and wakes all waiting goroutines.
 func (b *Inbox) Stop() {
 	b.events.stop()
 	b.messages.stop()

@@ -10,32 +10,36 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// A change is published when its event callback has returned. But the callback may wake a goroutine that reads the
-// list at once, and keeps the result until the next event. So while a callback runs, the result depends on the reader:
+// A change is published when its event callback has returned. But the callback may wake a goroutine
+// that reads the list at once, and keeps the outdated result until the next event. To prevent that,
+// a read during a callback depends on the reader:
 //
-//	code that the library has called   the published list, at once, because acks or the callback may wait for that code
-//	any other goroutine                waits for the callback, and gets the list with the change
+//   - Code that the library has called gets the published list at once, because acks or the
+//     callback may be waiting for that code.
+//   - Any other goroutine waits for the callback, and gets the list with the change.
 //
-// The callback may be waiting for the reader, on a channel or a lock. So the wait has a limit, after which the
-// reader gets the change before it is published. Then no reader waits again until the queue of events is empty,
-// because each event of a burst would cost the same time. After two such waits within waitCooldown, no reader waits for
-// that long, because the program's callbacks and readers probably share a lock.
+// The callback may itself be waiting for the reader, on a channel or a lock. So the wait has a
+// timeout, after which the reader gets the change before it is published. Then no reader waits
+// until the event queue is empty, because each event of a burst would time out too. After two
+// timeouts within waitCooldown, no reader waits for the next waitCooldown, because the program's
+// callbacks and readers probably share a lock.
 //
 // With a negative Settings.MembersWait, every reader gets the published list at once.
 
 const (
-	// firstLimit is enough for a callback that dials the new member. After a callback has outlasted it, a shorter
-	// limit holds for waitCooldown. So a program whose callbacks wait for its readers stalls that long once in a minute at most.
+	// firstLimit is how long a reader waits by default. It is enough for a callback that dials the
+	// new member. After a timeout, the shorter wait.MaxDelay applies for waitCooldown. So a program
+	// whose callbacks wait for its readers stalls for firstLimit at most once a minute.
 	firstLimit = time.Second
 
 	waitCooldown = time.Minute
 )
 
-// expiredWaits remembers the waits that a callback has outlasted. events.mu guards it.
+// expiredWaits records when readers have timed out waiting for a callback. events.mu guards it.
 type expiredWaits struct {
-	inBurst bool // there was one since the queue was last empty
+	inBurst bool // a wait has timed out since the event queue was last empty
 	last    time.Time
-	twice   bool // the one before it was less than waitCooldown earlier
+	twice   bool // the previous timeout was less than waitCooldown before last
 }
 
 func (w *expiredWaits) record() {
@@ -62,8 +66,8 @@ func (w *expiredWaits) limit(configured time.Duration) time.Duration {
 	}
 }
 
-// ReadMembers is Members for the program. It costs one allocation, and with Settings.HideSuspicions
-// one more for each suspect.
+// ReadMembers returns the member list to the program, and may wait for an event callback. It costs
+// one allocation, and with Settings.HideSuspicions one more for each suspect.
 func (b *Inbox) ReadMembers() []*swim.Node {
 	if b.events.unseen.Load() == nil || !b.readsAhead() {
 		return b.membersForProgram()
@@ -87,7 +91,7 @@ func (b *Inbox) ReadMember(name string) *swim.Node {
 	return b.shown(n)
 }
 
-// memberAhead returns the record of a member with the change that is not published yet, if there still is one.
+// memberAhead returns the named member, including the unpublished change if there still is one.
 func (b *Inbox) memberAhead(name string) *swim.Node {
 	b.events.mu.Lock()
 	defer b.events.mu.Unlock()
@@ -97,7 +101,7 @@ func (b *Inbox) memberAhead(name string) *swim.Node {
 	return b.view.named(name)
 }
 
-// ReadNumMembers is NumMembers for the program.
+// ReadNumMembers is like NumMembers, but may wait for an event callback as ReadMembers does.
 func (b *Inbox) ReadNumMembers() int {
 	if b.events.unseen.Load() == nil {
 		return b.NumMembers()
@@ -114,7 +118,7 @@ func (b *Inbox) countDuringCallback() int {
 	return b.NumMembers() + b.events.growth
 }
 
-// ReadSelf is Self for the program.
+// ReadSelf is like Self, but may wait for an event callback as ReadMembers does.
 func (b *Inbox) ReadSelf() *swim.Node {
 	if n := b.events.unseen.Load(); n != nil && n.Name == b.name && b.readsAhead() {
 		return &n.Node
@@ -122,8 +126,8 @@ func (b *Inbox) ReadSelf() *swim.Node {
 	return b.Self()
 }
 
-// readsAhead waits for the event callback in progress, if the caller may wait. It reports whether the caller must see
-// a change that is still not published.
+// readsAhead waits for the event callback in progress, if the caller may wait. It reports whether
+// the caller must add the callback's change to the list itself, because it is still unpublished.
 func (b *Inbox) readsAhead() bool {
 	configured := b.settings.MembersWait()
 	if configured < 0 || stacktrace.CalledByShell() {
@@ -154,14 +158,15 @@ func (b *Inbox) readsAhead() bool {
 		return false
 	}
 	if q.expiredWaits.none() {
-		// On a goroutine of its own, because the reader may hold a lock that the program's logger needs.
+		// Log on another goroutine, because the reader may hold a lock that the program's logger
+		// needs.
 		b.life.Work(func() { b.report.Log.Write(logs.MembersWaited, limit, unseen.Name) })
 	}
 	q.expiredWaits.record()
 	return true
 }
 
-// withChange edits nodes as publishing the record would. changed may be nil.
+// withChange applies the unpublished record changed, which may be nil, to nodes.
 func (b *Inbox) withChange(nodes []*swim.Node, changed *swim.Record) []*swim.Node {
 	if changed == nil {
 		return nodes

@@ -10,10 +10,12 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// Startup is a grace period in which gossip does not call the Delegate. It begins with the first other member.
+// Startup is a grace period in which gossip does not call the Delegate. It begins when the first
+// other member appears.
 //
-// hashicorp/memberlist gossips only on a ticker, so many programs finish setting up their Delegate after Join and never
-// notice the race. This library gossips within milliseconds. Membership updates do not wait for the period.
+// Many programs finish setting up their Delegate only after Join. With hashicorp/memberlist they
+// never notice the race, because it gossips only on a ticker. This library gossips within
+// milliseconds, and would expose it. Membership updates do not wait for the period.
 type Startup struct {
 	life     *life.Life
 	duration func() time.Duration
@@ -25,10 +27,11 @@ type Startup struct {
 	messages context.Context // ends with the period, or with AllowMessages
 	end      func()
 	allow    func()
-	allowed  atomic.Bool // messages.Err would take a lock for each packet
+	allowed  atomic.Bool // AllowMessages was called; messages.Err would take a lock
 }
 
-// NewStartup returns a period that has not begun. expired is called if the period runs for its whole duration.
+// NewStartup returns a period that has not begun. expired is called if the period runs for its
+// whole duration.
 func NewStartup(l *life.Life, duration func() time.Duration, expired func()) *Startup {
 	s := &Startup{life: l, duration: duration, expired: expired}
 	s.period, s.end = context.WithCancel(l.Context())
@@ -36,7 +39,8 @@ func NewStartup(l *life.Life, duration func() time.Duration, expired func()) *St
 	return s
 }
 
-// begin starts the period, once. Its goroutine ends with the period, and so with Shutdown at the latest.
+// begin starts the period, once. Its goroutine ends with the period, and so with Shutdown at the
+// latest.
 func (s *Startup) begin() {
 	s.once.Do(func() {
 		d := s.duration()
@@ -54,7 +58,8 @@ func (s *Startup) begin() {
 	})
 }
 
-// End ends the period, or keeps it from beginning, because the program has asked for gossip.
+// End ends the period, or keeps it from beginning. GossipSoon, Leave and a change of metadata call
+// it early.
 func (s *Startup) End() {
 	s.once.Do(func() {})
 	s.running.Store(false)
@@ -71,9 +76,9 @@ func (b *Inbox) AwaitStartup() {
 	}
 }
 
-// AllowMessages ends the period for NotifyMsg alone. It is for a packet with nothing but one user message:
-// that may come from SendBestEffort, and hashicorp/memberlist delivers it at once too. It is also for messages that would
-// be dropped or overtaken by a leave event otherwise.
+// AllowMessages ends the period for NotifyMsg only. It is called for a packet with just one user
+// message, which may come from SendBestEffort: hashicorp/memberlist delivers that at once too. It
+// is also called if waiting messages would otherwise be dropped, or overtaken by a leave event.
 func (s *Startup) AllowMessages() {
 	if !s.allowed.Load() {
 		s.allowed.Store(true)

@@ -22,7 +22,8 @@ func (b *Inbox) Subscribe(ctx context.Context) (members []*swim.Node, events ite
 	s := &subscription{events: &b.events, ctx: ctx, wake: make(chan struct{}, 1)}
 	b.events.mu.Lock()
 	b.view.subscribed()
-	members = b.membersForProgram() // no change can come between, because publish needs the same lock
+	// No event can be missed or seen twice, because publish needs the lock that is held here.
+	members = b.membersForProgram()
 	if b.events.stopped {
 		s.err = reason.ErrShutdown
 	} else {
@@ -33,7 +34,7 @@ func (b *Inbox) Subscribe(ctx context.Context) (members []*swim.Node, events ite
 	return members, s.loop
 }
 
-// subscription holds the events that wait for one loop.
+// subscription queues the events for one caller of Subscribe.
 type subscription struct {
 	events  *eventQueue
 	ctx     context.Context
@@ -42,15 +43,15 @@ type subscription struct {
 
 	// Guarded by events.mu.
 	queue   wait.Queue[Event]
-	members int   // the number of members when the first event in queue came
-	err     error // why no more events come; nil while they do
+	members int   // number of members when the oldest queued event arrived
+	err     error // why the subscription has ended; nil while it is active
 }
 
-// SubscriptionBacklog is how many events may wait for a loop, in addition to the number of members
-// when the oldest of them came and the number of members now.
+// SubscriptionBacklog limits the events queued for a subscription. The limit is this constant, plus
+// the number of members when the oldest event arrived, plus the current number of members.
 const SubscriptionBacklog = 1024
 
-// ErrLoopedBefore ends a second loop over the events of a subscription.
+// ErrLoopedBefore is the error for a second loop over the events of a subscription.
 var ErrLoopedBefore = errors.New("memberlist: the events of this subscription have been looped over before")
 
 func (s *subscription) loop(yield func(Event, error) bool) {
@@ -72,7 +73,7 @@ func (s *subscription) next() (Event, error) {
 			return Event{}, err
 		}
 		if event.Node != nil {
-			node := *event.Node // the receiver may write to it: see memberlist.NodeEvent
+			node := *event.Node // copy, because the program may modify an event's node
 			return Event{event.Kind, &node}, nil
 		}
 		select {
@@ -142,7 +143,8 @@ func (b *Inbox) notifySubscriptions(n *swim.Notice) {
 	})
 }
 
-// stopSubscriptions lets all loops end after the events that wait. The caller must hold mu.
+// stopSubscriptions ends all subscriptions. Each still delivers its queued events. The caller must
+// hold q.mu.
 func (q *eventQueue) stopSubscriptions() {
 	for _, s := range q.subscriptions {
 		s.err = reason.ErrShutdown
@@ -151,7 +153,7 @@ func (q *eventQueue) stopSubscriptions() {
 	q.subscriptions = nil
 }
 
-// Subscriptions returns how many subscriptions get events.
+// Subscriptions returns the number of active subscriptions.
 func (b *Inbox) Subscriptions() int {
 	b.events.mu.Lock()
 	defer b.events.mu.Unlock()

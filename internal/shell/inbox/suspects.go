@@ -6,26 +6,29 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// suspects decides which refutations are events. Many programs read the list after each event, and keep the members
-// whose State is alive. Such a program drops a suspect, and needs an event to take it back. So a refutation is an
-// update if the program has read the list during the suspicion, and an event may have caused that read.
-// With Settings.HideSuspicions the program sees no suspect, and needs no such event.
+// suspects decides which refutations cause an event. Many programs read the list after each event,
+// and keep only the members whose State is alive. Such a program drops a suspect, and needs an
+// event to add it again. So a refutation causes NotifyUpdate if the program has read the list
+// during the suspicion, and an event may have caused that read. With Settings.HideSuspicions the
+// program sees no suspect, and needs no such event.
 type suspects struct {
 	byName map[string]suspect
 
-	events, reads uint64    // so far
-	lastEvent     time.Time // when it was published
-	readsAtEvent  uint64    // reads at that time
+	events, reads uint64    // numbers of events and of reads of the list so far
+	lastEvent     time.Time // when the last event was published
+	readsAtEvent  uint64    // value of reads at lastEvent
 }
 
-// suspect is the state of the program when the list began to show a member as suspect.
+// suspect is a snapshot of the counters in suspects, taken when the list began to show a member as
+// suspect.
 type suspect struct {
 	events, reads uint64
-	woken         bool // an earlier event may still cause a read
+	woken         bool // the program may still read the list because of an earlier event
 }
 
-// reactionTime is how long after an event any read counts as its result. The first read counts at any time.
-// A worker that debounces by 5 s reads twice if it is woken again meanwhile, the second time up to 10 s after that event.
+// For reactionTime after an event, every read of the list is assumed to be caused by it, as is the
+// first read however late it comes. The value suits a program that debounces by 5 s: if an event
+// arrives during that wait, it reads a second time, up to 10 s later.
 const reactionTime = 10 * time.Second
 
 func (s *suspects) recordEvent() {
@@ -34,7 +37,7 @@ func (s *suspects) recordEvent() {
 	s.readsAtEvent = s.reads
 }
 
-// record records a notice that is published.
+// record updates s for a notice that is being published.
 func (s *suspects) record(n *swim.Notice) {
 	name := n.Node.Name
 	if n.Node.State != swim.Suspect {
@@ -49,12 +52,12 @@ func (s *suspects) record(n *swim.Notice) {
 		return
 	}
 	if n.Node.State == swim.Suspect {
-		s.reads++ // the event itself has shown a suspect
+		s.reads++ // the event itself shows the suspect to the program
 	}
 	s.recordEvent()
 }
 
-// needsEvent reports whether n is a refutation that the program must be told of.
+// needsEvent reports whether n is a refutation for which the program must get an event.
 func (s *suspects) needsEvent(n *swim.Notice) bool {
 	if n.Kind != swim.NoticeChanged || n.Node.State != swim.Alive {
 		return false

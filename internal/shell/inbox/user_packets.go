@@ -17,22 +17,22 @@ import (
 // dropped and counted, because a slow Delegate must not delay acks. Most dropped messages
 // come again, because gossip is sent more than once.
 type messageQueue struct {
-	mu       sync.Mutex // leaf
+	mu       sync.Mutex // leaf lock
 	queue    wait.Queue[queuedMessage]
-	bytes    int    // in queue
-	taken    uint64 // messages that have left queue
+	bytes    int    // total length of the queued messages
+	taken    uint64 // number of messages taken from queue so far
 	held     heldCalls
 	active   bool // a messageLoop runs or is about to start
 	stopped  bool
 	dropped  atomic.Uint64
 	progress wait.Progress // keeps the order of messages and events
-	loop     func()        // messageLoop; kept, because a method value allocates
+	loop     func()        // messageLoop; stored, because a method value allocates
 }
 
 type queuedMessage struct {
 	buf    []byte
 	after  uint64 // number of the event that must be delivered first
-	isHeld bool   // the entry is no message, but one of the heldCalls
+	isHeld bool   // the entry is a call from heldCalls, not a message
 }
 
 // handoffBytes bounds the bytes of the user messages that wait, because compression lets
@@ -40,11 +40,12 @@ type queuedMessage struct {
 // longer.
 const handoffBytes = 16 << 20
 
-// handoffSlack is how much spare capacity a waiting message may keep alive. Some transports read each packet into 64 KiB.
+// handoffSlack is how much spare capacity a waiting message may keep alive. Some transports read
+// each packet into 64 KiB.
 const handoffSlack = 2048
 
-// Messages queues user messages. It copies them, unless given says that each
-// has memory of its own, which nobody uses again. sender has sent the last one.
+// Messages queues user messages for NotifyMsg. It copies them, unless given is true, which means
+// that each has its own buffer and the caller gives that away. sender is only for the log.
 func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
 	depth := b.settings.Depth()
 	q := &b.messages
@@ -55,7 +56,9 @@ func (b *Inbox) Messages(msgs [][]byte, given bool, sender swim.Endpoint) {
 		q.mu.Unlock()
 		return
 	}
-	if q.queue.Len() == 0 { // the Delegate keeps up, but it cannot make room between messages that come at once
+	// If the queue is empty, the Delegate keeps up. Then accept at least messageBatch messages,
+	// because the Delegate has no time to take any while they arrive together.
+	if q.queue.Len() == 0 {
 		depth = max(depth, messageBatch)
 	}
 	for _, msg := range msgs {
@@ -106,10 +109,10 @@ func (b *Inbox) WaitingMessages() int {
 	return b.messages.queue.Len()
 }
 
-// messageLoop calls NotifyMsg for the messages in the queue, one at a time. Messages
-// starts it when none runs. It ends when the queue is empty, or after the callback in
-// progress when Shutdown is called. Shutdown waits for it, but only life.Grace,
-// because the callback may be the caller of Shutdown.
+// messageLoop calls NotifyMsg for the queued messages, one at a time. unlockAndDeliver starts it if
+// none is running. It ends when the queue is empty, or after the current callback if Shutdown is
+// called. Shutdown waits for it only for life.Grace, because the callback may be the caller of
+// Shutdown.
 func (b *Inbox) messageLoop() {
 	defer b.life.LeaveWork()
 	var hand batch
@@ -131,10 +134,10 @@ func (b *Inbox) messageLoop() {
 	}
 }
 
-// notifyQueued calls NotifyMsg for the first message, and for those behind it that wait for no later
-// event. It returns the rest. The calls are timed as one, because reading the clock for each would take
-// a quarter of their time. notifyQueued returns at the next check for blocked calls, so that several slow calls
-// do not look like one that blocks.
+// notifyQueued calls NotifyMsg for the first message, and for the following ones that wait for the
+// same event. It returns the remaining messages. The calls share one life.Call, because reading the
+// clock for each would take a quarter of their time. notifyQueued returns early at the next check
+// for blocked callbacks, so that several slow calls are not logged as one blocked call.
 func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 	b.life.Call("NotifyMsg", "", time.Now(), func() {
 		after := msgs[0].after
@@ -160,7 +163,7 @@ func (b *Inbox) notifyQueued(msgs []queuedMessage) (rest []queuedMessage) {
 // not count towards Config.HandoffQueueDepth.
 const messageBatch = 32
 
-// batch has room for the messages, or for one held call.
+// batch holds what messageLoop has taken from the queue: messages, or one held call.
 type batch [messageBatch]queuedMessage
 
 // take moves the oldest messages into hand and returns how many. If it returns 0, the
@@ -188,7 +191,7 @@ func (q *messageQueue) take(hand *batch, events *wait.Progress) int {
 	return n
 }
 
-// stop drops the messages that wait and all that come later.
+// stop drops the queued messages, and all that arrive later.
 func (q *messageQueue) stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -12,14 +12,13 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// User data that has come by stream waits here until the Delegate takes it: user messages,
-// and the user states of push/pulls. Each item waits on a goroutine of its own, so that a
-// call that blocks delays no other. The stream and the place of the push/pull are free
-// meanwhile.
+// User data from streams waits here until the Delegate takes it: user messages, and the user states
+// of push/pulls. Each item waits on its own goroutine, so that one blocked callback delays no
+// other. The stream and the push/pull's slot have been released by then.
 
 const (
-	// userDataMax bounds the bytes that wait. Further user data is dropped and counted. A single item
-	// may be longer if no other waits.
+	// userDataMax bounds the bytes that wait. Further user data is dropped and counted. A single
+	// item may be longer if no other waits.
 	userDataMax = 64 << 20
 
 	// userDataCost is added to the length of each item, because its goroutine
@@ -27,11 +26,11 @@ const (
 	userDataCost = 8 << 10
 )
 
-// userData counts the bytes that wait.
+// userData counts the bytes from streams that wait for the Delegate.
 type userData struct{ waiting atomic.Int64 }
 
-// keepForUser returns a function that calls tell. Until that function has returned, size
-// bytes count towards userDataMax. If too much waits already, the result is nil.
+// keepForUser returns a function that calls notify. Until that function has returned, size bytes
+// count towards userDataMax. If that limit is exceeded, keepForUser returns nil.
 func (b *Inbox) keepForUser(size int, notify func()) (notifyUser func()) {
 	cost := int64(size + userDataCost)
 	if waiting := b.userData.waiting.Add(cost); waiting > userDataMax && waiting > cost {
@@ -46,7 +45,8 @@ func (b *Inbox) keepForUser(size int, notify func()) (notifyUser func()) {
 	}
 }
 
-// UserMessage returns a function that gives a message from a stream to the Delegate, or nil if too much user data waits.
+// UserMessage returns a function that gives a message from a stream to the Delegate, or nil if too
+// much user data waits.
 func (b *Inbox) UserMessage(msg []byte) (notifyUser func()) {
 	return b.keepForUser(len(msg), func() {
 		if b.program.HasDelegate() {
@@ -73,14 +73,16 @@ func (b *Inbox) UserState(state []byte, join bool) (notifyUser func()) {
 	})
 }
 
-// firstJoin tracks a Join by a node that is still alone. The seed may gossip to this node before Join has merged the
-// seed's user state, which may say which messages are too old (Serf does this). So user messages from
-// packets and the user states of other push/pulls wait briefly for that Join, and longer if the seed has
-// referred this node to another member.
+// firstJoin tracks a Join by a node that is still alone. The seed may gossip to this node before
+// Join has merged the seed's user state, which may say which messages are too old (Serf does this).
+// So user messages from packets, and the user states of other push/pulls, wait briefly for that
+// Join. They wait longer if the seed has referred this node to another member.
 type firstJoin struct {
 	running  atomic.Bool
 	progress wait.Progress
-	referral atomic.Pointer[context.Context] // ends wait.MaxDelay after the last referral has been followed; nil if there was none
+	// referral ends wait.MaxDelay after the last referral has been followed. It is nil if there was
+	// none.
+	referral atomic.Pointer[context.Context]
 }
 
 func (j *firstJoin) await() {
@@ -91,15 +93,16 @@ func (j *firstJoin) await() {
 	}
 }
 
-// ProlongHold lets user data wait while this node follows a referral. The wait ends wait.MaxDelay after the call of end,
-// so that Join has time to merge the table.
+// ProlongHold makes user data wait while this node follows a referral. The wait ends wait.MaxDelay
+// after end is called, so that Join has time to merge the member list.
 func (b *Inbox) ProlongHold() (end func()) {
 	referral, cancel := context.WithCancel(context.Background())
 	b.firstJoin.referral.Store(&referral)
 	return func() { time.AfterFunc(wait.MaxDelay, cancel) }
 }
 
-// HoldUserData begins a firstJoin, unless one runs or this node is not alone. release ends it, and may be called again.
+// HoldUserData makes user data wait for the caller's Join, unless another Join already does so or
+// this node is not alone. release ends the hold, and may be called more than once.
 func (b *Inbox) HoldUserData() (release func()) {
 	j := &b.firstJoin
 	if b.NumMembers() > 1 || j.running.Swap(true) {
@@ -112,9 +115,10 @@ func (b *Inbox) HoldUserData() (release func()) {
 	})
 }
 
-// NotifyJoined waits until the program knows the members that Join has found, and has their
-// user state. If AwaitEvents does not wait that long, the state follows later. NotifyJoined
-// returns the callback for which the next call need not wait: see AwaitEvents.
+// NotifyJoined waits until the events for the members that Join has found are delivered, and then
+// passes state to MergeRemoteState. If AwaitEvents gives up, the state is delivered later. The
+// result is the within argument for the next call, so that Join does not wait for the same callback
+// again.
 func (b *Inbox) NotifyJoined(ctx context.Context, within stacktrace.Goroutine, state []byte) stacktrace.Goroutine {
 	if b.AwaitEvents(ctx, within, CallbackTimeout) {
 		b.program.MergeRemoteState(state, true)

@@ -9,21 +9,22 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// view is the list that Members copies. A change appears in it after the EventDelegate
-// has been told, so it can be older than the table of the protocol.
+// view is the list that Members copies. A change appears in it only after the EventDelegate has
+// been called, so it can lag behind the protocol's member list.
 type view struct {
 	count     atomic.Int64 // len(roster.Nodes)
-	hadOthers atomic.Bool  // count has been above 1
+	hadOthers atomic.Bool  // count has been above 1 at some time
 
-	mu       sync.Mutex // leaf; held for one copy of the list at most
+	mu       sync.Mutex // leaf lock; never held longer than it takes to copy the list
 	roster   swim.Roster
-	byName   map[string]*swim.Node // the nodes of roster; nil until the first call of named
+	byName   map[string]*swim.Node // index of roster; built by the first call of named
 	suspects suspects
-	changed  chan struct{} // see nextChange; nil while no loop waits
+	changed  chan struct{} // closed at the next change; nil until nextChange is called
 }
 
-// publish lets a notice change the list: see swim.Roster.Publish. It refuses a refutation that needs an event. One lock
-// covers the decision and the change, so that no read comes between them.
+// publish applies a notice to the list. If the notice is a refutation that must become an event
+// (suspects.needsEvent), publish changes nothing and returns false. One lock covers the decision
+// and the change, so that no read comes between them.
 func (v *view) publish(n *swim.Notice, hideSuspicions bool) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -48,7 +49,8 @@ func (v *view) publish(n *swim.Notice, hideSuspicions bool) bool {
 	return true
 }
 
-// subscribed notes that a subscription begins. The program takes its first members as it takes events.
+// subscribed records the start of a subscription as an event, because the program handles the
+// initial members like events.
 func (v *view) subscribed() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -69,7 +71,8 @@ func (b *Inbox) Members() []*swim.Node {
 	return nodes
 }
 
-// membersForProgram returns the published list as the program sees it.
+// membersForProgram is like Members, but records the read in view.suspects, and hides suspicions if
+// the settings ask for that.
 func (b *Inbox) membersForProgram() []*swim.Node {
 	nodes, suspects := b.view.members(true)
 	if suspects > 0 && b.settings.HideSuspicions() {
@@ -99,7 +102,8 @@ func (v *view) members(forProgram bool) (nodes []*swim.Node, suspects int) {
 	}
 }
 
-// named returns the listed node with that name for the program, or nil.
+// named returns the listed node with the given name, or nil. Returning a suspect is recorded as a
+// read by the program.
 func (v *view) named(name string) *swim.Node {
 	v.mu.Lock()
 	defer v.mu.Unlock()

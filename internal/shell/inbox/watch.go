@@ -12,20 +12,20 @@ import (
 
 const maxWatchEvents = 16
 
-// Watch holds the events of one watch that wait for its Notify.
+// Watch queues the events of one Memberlist.Watch until its Notify callback takes them.
 type Watch struct {
 	life  *life.Life
 	wake  chan struct{} // has a value when there are new events
-	calls wait.Gate     // the call of Notify
+	calls wait.Gate     // tracks the running callback
 
-	mu     sync.Mutex // leaf
+	mu     sync.Mutex // leaf lock
 	events wait.Queue[swim.WatchEvent]
 }
 
 // NewWatch returns an empty queue.
 func NewWatch(l *life.Life) *Watch { return &Watch{life: l, wake: make(chan struct{}, 1)} }
 
-// Push queues an event for Notify.
+// Push queues an event for Notify. If the queue is full, it drops the two oldest events.
 func (w *Watch) Push(e swim.WatchEvent) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -64,10 +64,10 @@ func (w *Watch) Notify(ctx context.Context, notify func(swim.WatchEvent)) {
 	}
 }
 
-// Close lets no further call of Notify begin. It may be called once.
+// Close prevents further callbacks from starting. It must not be called twice.
 func (w *Watch) Close() { w.calls.Close() }
 
-// Await waits after Close for the call in progress, but only life.Grace.
+// Await waits after Close for the running callback, but only for life.Grace.
 func (w *Watch) Await() {
 	select {
 	case <-w.calls.Empty():

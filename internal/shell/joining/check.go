@@ -15,33 +15,38 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// While a node waits for a slow source, name or seed, it joins the seeds that it knows already.
-// It first checks which of them answer. Unlike the program's joins, checks can run in parallel,
-// and can be cancelled without harm.
+// One slow seed source, name or seed must not delay a join. While a node waits for it, the node
+// joins the seeds that it already knows. It first checks which of them answer, by reading their
+// member lists without merging. Unlike the program's joins, checks can run in parallel, and can be
+// cancelled without harm.
 
 const (
-	// offerDelay is how long addresses that are known wait for those that are not known yet.
+	// offerDelay is how long the known addresses wait for the remaining look-ups before they are
+	// checked.
 	offerDelay = 250 * time.Millisecond
 
-	// checkGap separates two checks, so that a seed that answers makes most of them unnecessary.
+	// checkGap is the time between the starts of two checks. If an early seed answers, most checks
+	// never start.
 	checkGap = 50 * time.Millisecond
 
-	// recheckDelay follows a failed check of a node that is alone.
+	// recheckDelay is how long a node that is alone waits before it repeats a failed check.
 	recheckDelay = 2 * time.Second
 
-	// maxChecks bounds the sockets: with the exchanges of a Join, there are 64.
+	// maxChecks bounds the seed checks in progress. Together with the joinParallel push/pulls of a
+	// Join, they use 64 sockets at most.
 	maxChecks = 64 - joinParallel
 )
 
-// Meanwhile says how a node joins seeds while it waits for slow ones.
+// Meanwhile holds the options of JoinMeanwhile.
 type Meanwhile struct {
 	Join       func(address string)
 	Skip       map[string]bool // true for the addresses that need no check
-	CheckDelay time.Duration   // added before the first check of an offer
+	CheckDelay time.Duration   // added to offerDelay
 }
 
-// JoinMeanwhile calls work on another goroutine, and waits for it. If that takes long, it calls
-// m.Join with each address from resolve.Offer at which a node answers that is no member.
+// JoinMeanwhile runs work on another goroutine, and waits for it. work reports the addresses that
+// it already knows with resolve.Offer. If work takes long, JoinMeanwhile calls m.Join for each such
+// address at which a non-member answers.
 func (j *Joiner) JoinMeanwhile(ctx context.Context, m Meanwhile, work func(context.Context)) {
 	limit := joinParallel
 	if j.inbox.Alone() {
@@ -67,8 +72,8 @@ func (j *Joiner) JoinMeanwhile(ctx context.Context, m Meanwhile, work func(conte
 	}
 }
 
-// AskSource calls a seeds.Source once. While a look-up in the source is slow, it calls m.Join for
-// the addresses of the other parts, as JoinMeanwhile does.
+// AskSource calls a seeds.Source once. While one of its look-ups is slow, AskSource calls m.Join
+// for the addresses that the source has already found, as JoinMeanwhile does.
 func (j *Joiner) AskSource(ctx context.Context, m Meanwhile, source resolve.Source) (found []string, err error) {
 	ctx = resolve.WithLookupLimit(ctx)
 	rest := resolve.CallProgram(ctx, source)
@@ -86,14 +91,14 @@ type seedChecks struct {
 	joiner   *Joiner
 	ctx      context.Context
 	cancel   context.CancelFunc
-	limit    int // of the addresses to check
+	limit    int // maximum number of addresses to check
 	skip     map[string]bool
-	delay    time.Duration // between an offer and its first check
+	delay    time.Duration // time from an offer to its first check
 	answered chan swim.Endpoint
 	lookups  resolve.Slots
 	running  sync.WaitGroup
 
-	mu   sync.Mutex // leaf
+	mu   sync.Mutex // leaf lock
 	seen map[netip.AddrPort]bool
 	next time.Time // the earliest start of the next check
 }
@@ -116,7 +121,7 @@ func (c *seedChecks) stop() {
 	c.running.Wait()
 }
 
-// offer checks the addresses of arguments for Join, unless the work ends soon.
+// offer resolves and checks the given arguments for Join, unless c.ctx ends within c.delay.
 func (c *seedChecks) offer(args []string) {
 	c.running.Go(func() {
 		if wait.Sleep(c.ctx, c.delay) {
@@ -129,13 +134,14 @@ func (c *seedChecks) lookUp(_ int, arg string) {
 	if c.ctx.Err() != nil {
 		return
 	}
-	found, _ := c.joiner.resolve(c.ctx, arg) // the Join that follows the work reports errors
+	found, _ := c.joiner.resolve(c.ctx, arg) // the later Join will report any error
 	for _, to := range found {
 		c.start(to)
 	}
 }
 
-// start begins to check an address that no member has, once and within the limit.
+// start begins to check an address, unless it is to be skipped, belongs to a member, has been
+// checked before, or exceeds c.limit.
 func (c *seedChecks) start(to swim.Endpoint) {
 	if c.skip[joinArgument(to)] || c.joiner.hasMemberAt(to.Addr) {
 		return
@@ -169,13 +175,13 @@ func (c *seedChecks) check(to swim.Endpoint, delay time.Duration) {
 
 // answer is the result of a check.
 type answer struct {
-	index int // of the address
+	index int // index of the checked address
 	table *pushpull.Remote
 	err   error
 }
 
-// checkAll reads the tables at all addresses at once, because each silent one takes TCPTimeout.
-// Its goroutines end with the loop, which waits for them.
+// checkAll reads the member lists at all addresses in parallel, because each silent address takes
+// TCPTimeout. When the caller's loop ends, checkAll cancels its goroutines and waits for them.
 func (j *Joiner) checkAll(ctx context.Context, all []swim.Endpoint) iter.Seq[answer] {
 	return func(yield func(answer) bool) {
 		var asks sync.WaitGroup
@@ -198,7 +204,7 @@ func (j *Joiner) checkAll(ctx context.Context, all []swim.Endpoint) iter.Seq[ans
 }
 
 // Answering checks IP addresses from LookupSeeds, and returns those whose node answers and has not
-// left. For Status, a failure counts as that of a join.
+// left. Status reports a failed check as a failed join.
 func (j *Joiner) Answering(ctx context.Context, addresses []string) []string {
 	answering := make([]string, len(addresses))
 	var all []swim.Endpoint

@@ -20,10 +20,11 @@ import (
 // times at once.
 const joinParallel = 8
 
-// stallTime is how long Join waits for any result before it checks the addresses in its queue.
+// stallTime is how long Join waits without any result before it starts to check which of the queued
+// addresses answer.
 const stallTime = 500 * time.Millisecond
 
-// Failure is memberlist.JoinFailure.
+// Failure is the internal form of memberlist.JoinFailure.
 type Failure struct {
 	Address    string
 	Unresolved bool
@@ -47,10 +48,10 @@ func (f *Failure) Unwrap() error { return f.Err }
 // No address waits for the look-up of another. If all joinParallel exchanges take over stallTime,
 // Join checks the next maxChecks addresses, and also contacts the first that answers. An address
 // takes up to three times TCPTimeout, or nine times if a busy seed refers this node to a silent
-// member. If the process ends meanwhile, the members that know it report it as failed.
+// member. If this process ends meanwhile, the members that already know it report it as failed.
 //
-// An address is tried again later while the member that was there is gone. The node there is joined
-// if it has the same name.
+// The node retries an address later, while the member that was there is gone. It joins the node
+// that it then finds if that node has the same name.
 func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failures []Failure) {
 	within := j.inbox.CurrentCallback()
 	ctx, cancel := j.life.Bind(ctx)
@@ -77,7 +78,8 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 				joined++
 				j.report.Seeds.Tried(result.task.to.Addr, nil)
 				outcome.seedNodes = append(outcome.seedNodes, seedNode)
-				// Programs expect that Join counts this node's own address. But that address has brought no member.
+				// Programs expect joined to include this node's own address, but only another node
+				// is a real answer.
 				if result.task.to.Addr != driver.NodeEndpoint(j.inbox.Self()).Addr {
 					outcome.answered = true
 					release()
@@ -92,7 +94,7 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 				outcome.failed = true
 			}
 			down := result.task.resolved && sockets.FoundNobody(err)
-			if down && c.lookups.running > 0 { // the retries do not wait for other names
+			if down && c.lookups.running > 0 { // start retries before other look-ups end
 				j.rememberSeeds([]string{result.task.arg}, []seedOutcome{*outcome})
 			}
 		}
@@ -111,7 +113,8 @@ func (j *Joiner) Join(ctx context.Context, existing []string) (joined int, failu
 	return joined, failures
 }
 
-// JoinIf joins through an address if ours returns true for the members there, as Memberlist.JoinIf describes.
+// JoinIf implements Memberlist.JoinIf: it reads the member list at an address, and joins there only
+// if the function ours accepts that list.
 func (j *Joiner) JoinIf(ctx context.Context, to swim.Endpoint, ours func(members []*swim.Node) bool) error {
 	within := j.inbox.CurrentCallback()
 	ctx, cancel := j.life.Bind(ctx)
@@ -134,8 +137,8 @@ func (j *Joiner) JoinIf(ctx context.Context, to swim.Endpoint, ours func(members
 	return nil
 }
 
-// call is one call of Join. It belongs to the goroutine of the caller, which merges the tables.
-// Other goroutines resolve names and exchange states.
+// call is the state of one call of Join. It belongs to the calling goroutine, which merges the
+// member lists. Other goroutines resolve names and exchange states.
 type call struct {
 	joiner   *Joiner
 	ctx      context.Context
@@ -145,7 +148,7 @@ type call struct {
 	failures []joinFailure
 }
 
-// joinQueue has the tasks of one kind.
+// joinQueue holds the tasks of one kind: look-ups or contacts.
 type joinQueue struct {
 	todo    []joinTask
 	running int
@@ -153,17 +156,16 @@ type joinQueue struct {
 
 // joinTask is an argument to resolve or an address to contact.
 type joinTask struct {
-	position []int // position of the argument, and of the address among its addresses
+	position []int // index of the argument and, if resolved, of the address within it
 	arg      string
 	resolved bool
 	to       swim.Endpoint
 }
 
-// joinResult is how a task ended.
 type joinResult struct {
 	task   joinTask
-	found  []swim.Endpoint  // of an argument
-	remote *pushpull.Remote // of an address
+	found  []swim.Endpoint  // result of resolving an argument
+	remote *pushpull.Remote // result of contacting an address
 	err    error
 }
 
@@ -173,7 +175,8 @@ type joinFailure struct {
 	Failure
 }
 
-// add queues an argument. An IP address does not wait for the look-ups of host names.
+// add queues an argument of Join. An IP address goes straight to c.contacts, so that it does not
+// wait for the look-ups of host names.
 func (c *call) add(task joinTask) {
 	if resolve.IsName(task.arg) || c.ctx.Err() != nil {
 		c.lookups.todo = append(c.lookups.todo, task)
@@ -210,8 +213,9 @@ func (c *call) all(yield func(joinResult) bool) {
 	}
 }
 
-// next waits for a result. Silent or frozen seeds may hold all places, so the first address in the
-// queue that answers a check gets one extra place.
+// next waits for the result of a task. Silent or frozen seeds may occupy all joinParallel slots. So
+// after stallTime, next checks the queued addresses, and gives one extra slot to the first that
+// answers.
 func (c *call) next() joinResult {
 	queue := c.contacts.todo
 	if len(queue) == 0 || c.contacts.running > joinParallel {
@@ -239,7 +243,7 @@ func (c *call) next() joinResult {
 	}
 }
 
-// start begins tasks of q until limit of them run.
+// start starts tasks from q until limit of them are running.
 func (c *call) start(q *joinQueue, limit int) {
 	for len(q.todo) > 0 && q.running < limit {
 		task := q.todo[0]
@@ -255,8 +259,8 @@ func (c *call) start(q *joinQueue, limit int) {
 	}
 }
 
-// run performs one task. Join starts it and waits for its result. It ends with ctx at the latest;
-// Shutdown ends ctx, and waits for run as a loop.
+// run performs one task on its own goroutine, and sends the result to c.results. It ends with c.ctx
+// at the latest. Shutdown ends that context, and waits for run to return.
 func (c *call) run(task joinTask) {
 	r := joinResult{task: task}
 	if task.resolved {

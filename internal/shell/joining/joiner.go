@@ -1,20 +1,22 @@
-// Package joining takes a node from its seeds into a cluster. One seed, "db.example:7946", goes this way:
+// Package joining takes a node from its seeds into a cluster. A seed such as "db.example:7946" goes
+// through these stages:
 //
-//  1. A source names it (AskSource), or the program passes it to Join.
+//  1. A seeds.Source returns it (AskSource), or the program passes it to Join.
 //  2. lookup.go turns the text into addresses, with package resolve.
-//  3. check.go reads the table at an address, and merges nothing. Such a check comes first if other
-//     seeds are slow, or if many members would join the same one.
-//  4. join.go exchanges tables and user states, with package pushpull. The seed is now a member.
+//  3. check.go reads the member list at an address, and merges nothing. Such a check comes
+//     first if other seeds are slow, or if many members would join the same one.
+//  4. join.go exchanges member lists and user states, with package pushpull. The seed is now
+//     a member.
 //  5. readiness.go makes the node ready. It also decides when a lone node is the first member.
 //
-// If the seed does not answer, or is lost later, these retry it:
+// If the seed does not answer, or is lost later, it is retried by:
 //
 //   - The node itself, for each address that Join was given, until Forget, HealTimeout or a refused
-//     merge. Package heal says when, and retry.go dials.
-//   - JoinUntil, while the node is alone, after pauses that grow from about 1 to about 30 s.
+//     merge. Package heal decides when, and retry.go dials.
+//   - JoinUntil, while the node is alone, at intervals that grow from about 1 to about 30 s.
 //   - seeds.Follow, for as long as it runs, about every 15 s.
 //   - The agent, through Follow. With -retry-interval it first retries by itself until a seed
-//     answers. Under the name serf it only does that, and makes the node forget each address.
+//     answers. Run under the name serf, it does only that, and makes the node forget each address.
 package joining
 
 import (
@@ -30,11 +32,11 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// Settings are read at each use.
+// Settings give access to the current configuration. The Joiner reads them at each use.
 type Settings struct {
-	Port      func() uint16 // of seeds that name none
+	Port      func() uint16 // default port of seeds
 	DNSConfig func() string // the path of resolv.conf
-	Transport any           // for resolve.On
+	Transport any           // the node's transport, which may resolve names itself
 }
 
 // Joiner performs the joins of one node. Any goroutine may use it.
@@ -54,18 +56,18 @@ func New(settings Settings, e *pushpull.Exchanger, d *driver.Driver, b *inbox.In
 	return &Joiner{settings: settings, pushPull: e, driver: d, inbox: b, report: rep, life: l}
 }
 
-// UntilShutdown returns a context that also ends with the node, with the cause ErrShutdown.
-// Look-ups with that context know the names of a network in memory.
+// UntilShutdown returns a child of ctx that also ends at Shutdown, with the cause ErrShutdown. If
+// the transport is an in-memory network, look-ups with this context resolve that network's names.
 func (j *Joiner) UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc) {
 	return j.life.Bind(resolve.On(ctx, j.settings.Transport))
 }
 
-// ErrNobodyElse is why a node is alone although no address has failed: only the node
-// itself has answered, or JoinUntil got no address. Join succeeds then, because programs rely
-// on that.
+// ErrNobodyElse explains why a node is alone although no address has failed: only the node itself
+// has answered, or JoinUntil got no address. Join still succeeds in this case, because programs
+// rely on that.
 var ErrNobodyElse = errors.New("joining has found no other member")
 
-// RecordJoin keeps for Status why this node is still alone after an attempt to join. The inbox
+// RecordJoin stores, for Status, why this node is still alone after an attempt to join. The inbox
 // clears the error when another member appears.
 func (j *Joiner) RecordJoin(failures []error) {
 	if len(failures) == 0 {

@@ -20,7 +20,7 @@ func (j *Joiner) LookupSeeds(ctx context.Context, existing []string) (isMember m
 	var args []string
 	var addrs []netip.AddrPort
 	found := make([][]swim.Endpoint, len(existing))
-	errs := make([]error, len(existing)) // Join reports them
+	errs := make([]error, len(existing)) // not returned, because Join will report them
 	resolve.Offer(ctx, slices.DeleteFunc(slices.Clone(existing), resolve.IsName))
 	resolve.NewSlots().Each(existing, func(i int, arg string) {
 		if resolve.IsName(arg) {
@@ -69,7 +69,7 @@ func joinArguments(all []swim.Endpoint) []string {
 	return args
 }
 
-// resolve returns the addresses that an argument of Join stands for.
+// resolve returns the addresses for one argument of Join.
 func (j *Joiner) resolve(ctx context.Context, arg string) ([]swim.Endpoint, error) {
 	r := resolve.Resolver{
 		Port:       j.settings.Port(),
@@ -85,7 +85,8 @@ func (j *Joiner) resolve(ctx context.Context, arg string) ([]swim.Endpoint, erro
 	return found, err
 }
 
-// withAdvice adds the advice on brackets to the error of a seed, unless a node was reached there.
+// withAdvice adds a hint to err if arg may be an IPv6 address that lacks brackets. It adds none if
+// a node was reached at the address.
 func withAdvice(arg string, resolved bool, err error) error {
 	if resolved && !sockets.FoundNobody(err) {
 		return err

@@ -14,12 +14,13 @@ import (
 type readiness struct {
 	asked   atomic.Bool // the program has called seeds.Ready
 	joined  atomic.Bool // the node has joined, or has appeared to be the first member
-	leaving atomic.Bool // package serf has begun a leave, which reaches the Memberlist later
+	leaving atomic.Bool // package serf has begun to leave, and will call Leave later
 
 	dnsFailed atomic.Bool // a name server has timed out in the last LookupSeeds
 }
 
-// Readiness answers a call of seeds.Ready.
+// Readiness returns the state that seeds.Ready reports, and records that the program has asked for
+// it.
 func (j *Joiner) Readiness() (joined, leaving bool) {
 	j.readiness.asked.Store(true)
 	if j.HasJoined() {
@@ -37,44 +38,49 @@ func (j *Joiner) isOwnAddress(address string) bool {
 	return driver.Get(j.driver, func(s *core.Core) bool { return s.Search().IsOwnAddress(at) })
 }
 
-// IsOnlySeed reports whether the node is alone, and each of its seeds has led to itself.
+// IsOnlySeed reports whether this node is alone, and all its seeds have turned out to be this node.
 func (j *Joiner) IsOnlySeed() bool { return driver.Get(j.driver, (*core.Core).IsOnlySeed) }
 
-// LastRefusal returns when a join of a listed address last failed although the transport had not failed to connect.
+// LastRefusal returns when a join of a seed last failed although a node seemed to run there.
 func (j *Joiner) LastRefusal() time.Time { return j.report.Seeds.LastRefusal() }
 
-// HasJoined reports whether the node has merged a table with another member, has delivered the
-// events of that merge, and has listed another member, which ConfirmNewcomers delays.
+// HasJoined reports whether the node has merged a member list with another member in it, has
+// delivered the events of that merge, and has shown another member in Members, which
+// ConfirmNewcomers delays.
 func (j *Joiner) HasJoined() bool { return j.pushPull.HasMerged() && j.inbox.HasListedOthers() }
 
 // KnowsOthers reports whether the node has another member, even one that Members hides.
 func (j *Joiner) KnowsOthers() bool { return !driver.Get(j.driver, (*core.Core).Alone) }
 
-// aloneFor is how long a node that may be the first waits for others.
+// aloneFor is how long a node waits for other members before it may assume that it is the first.
 const aloneFor = time.Minute
 
-// dnsWaitTimeout is how long a timeout of DNS keeps a node from being the first. It is limited,
-// because a name server without its upstream can time out on every name that does not exist yet.
+// dnsWaitTimeout is for how long DNS timeouts keep a node from assuming that it is the first
+// member. The wait has a limit, because a name server that has lost its upstream can time out on
+// every name that does not exist yet.
 const dnsWaitTimeout = 10 * time.Minute
 
-// ReadyWait decides for one call of seeds.Follow when the node has joined, or is the first member.
+// ReadyWait decides, for one call of seeds.Follow, when the node is ready: it has joined, or it is
+// the first member.
 type ReadyWait struct {
 	Wanted bool // the program uses seeds.OnReady
 	joined bool
 	node   *Joiner
-	began  time.Time // of the wait for aloneFor
+	began  time.Time // aloneFor is measured from this time
 	warned bool
 
-	dnsDeadline time.Time // the end of dnsWaitTimeout
-	awaitsDNS   bool      // a look-up of this round has timed out before that
+	dnsDeadline time.Time // when dnsWaitTimeout expires
+	awaitsDNS   bool      // a look-up of this round timed out before dnsDeadline
 }
 
-// NewReadyWait begins the wait.
+// NewReadyWait returns a ReadyWait whose timeouts start now.
 func (j *Joiner) NewReadyWait() ReadyWait {
 	return ReadyWait{node: j, began: time.Now(), dnsDeadline: time.Now().Add(dnsWaitTimeout)}
 }
 
-// Balancers returns the addresses that have led a waiting node to itself, and may lead to another node next time.
+// Balancers returns the seed addresses that may be load balancers, while the node is not ready.
+// Such an address has led to this node although it is not its own, and may lead to another node
+// next time.
 func (r *ReadyWait) Balancers(members int, isMember map[string]bool) (found []string) {
 	if r.joined || members > 1 {
 		return nil
@@ -87,14 +93,16 @@ func (r *ReadyWait) Balancers(members int, isMember map[string]bool) (found []st
 	return found
 }
 
-// RecordLookups follows the look-ups of a round. failure is the error of the source.
+// RecordLookups records whether DNS has timed out in this round of seeds.Follow. failure is the
+// error of the seeds.Source.
 func (r *ReadyWait) RecordLookups(failure error) {
 	timedOut := resolve.TimedOut(failure) || r.node.readiness.dnsFailed.Load()
 	r.awaitsDNS = timedOut && time.Now().Before(r.dnsDeadline)
 }
 
-// Update follows a round. isMember is the result of LookupSeeds, and complete says that the source has not failed.
-// untried says that addresses wait for their first attempt.
+// Update is called after each round of seeds.Follow, and reports whether the node is ready.
+// isMember is the result of LookupSeeds. complete is true if the seeds.Source has not failed, and
+// untried if some addresses have not been tried yet.
 func (r *ReadyWait) Update(members int, isMember map[string]bool, complete, untried bool) (isReady bool) {
 	if r.joined {
 		return true
@@ -104,16 +112,18 @@ func (r *ReadyWait) Update(members int, isMember map[string]bool, complete, untr
 		switch isOwn := r.node.isOwnAddress(address); {
 		case member && isOwn:
 			own++
-		case member || isOwn: // a balancer, or a loopback address at which this node does not listen
+		// The address is a load balancer, or a loopback address on which this node does not listen.
+		case member || isOwn:
 			perhapsOwn++
 		case !resolve.IsName(address):
 			others++
 		}
 	}
-	if perhapsOwn > 0 && r.node.KnowsOthers() { // a seed runs, although Members may hide it
+	// Restart the wait: another member exists, although Members may still hide it.
+	if perhapsOwn > 0 && r.node.KnowsOthers() {
 		r.began = time.Now()
 	}
-	if r.awaitsDNS && own+perhapsOwn+others == 0 { // the names may well have addresses
+	if r.awaitsDNS && own+perhapsOwn+others == 0 { // the names may resolve once DNS works
 		r.began = time.Now()
 	}
 	onlyOne := complete && own == len(isMember)

@@ -20,7 +20,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// A node tries the addresses of Join again. Package heal decides when; this file opens the streams.
+// A node retries the addresses that were passed to Join, so that it does not stay apart from a seed
+// that was down or has been lost. Package heal decides when; this file opens the streams.
 
 // Retry performs a swim.DialSeed, as pushpull.Exchanger.Dial performs the other push/pulls.
 func (j *Joiner) Retry(d swim.Dial) (notifyUser func()) {
@@ -29,8 +30,8 @@ func (j *Joiner) Retry(d swim.Dial) (notifyUser func()) {
 	return notifyUser
 }
 
-// dialSeed tries to join one address that Join was given. ok says that it has joined a node there, or that
-// the address stands for members only.
+// dialSeed tries to join one argument of an earlier Join. ok is true if it has joined a node there,
+// or if all the argument's addresses already belong to members.
 func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 	found, err := j.resolve(j.life.Context(), d.To.Host)
 	if err != nil {
@@ -70,9 +71,9 @@ func (j *Joiner) dialSeed(d swim.Dial) (notifyUser func(), ok bool) {
 // seedTries is how many addresses of one host name are tried in one attempt.
 const seedTries = 8
 
-// withoutMembers returns the addresses of a seed that no member has, and tells the protocol of the rest.
-// members says that one of the rest is that of another member than this node. The member seed.Name
-// does not count, because it has forgotten this node.
+// withoutMembers returns the addresses in found that belong to no member, and reports the rest to
+// the protocol. members is true if one of the rest belongs to a member other than this node. The
+// member named seed.Name is treated as a non-member, because it has forgotten this node.
 func (j *Joiner) withoutMembers(seed swim.Endpoint, found []swim.Endpoint) (others []swim.Endpoint, members bool) {
 	names := map[netip.AddrPort]string{}
 	for _, n := range j.driver.Running() {
@@ -116,23 +117,28 @@ func (j *Joiner) worthJoining(d swim.Dial, all []swim.Endpoint) iter.Seq[swim.En
 	}
 }
 
-// NotFound records why an attempt has failed. at is the address, or nil if there is none.
+// NotFound records and logs why a retry has failed. at is the address that was dialed, or nil if
+// the seed could not be resolved.
 func (j *Joiner) NotFound(d swim.Dial, at any, err error) {
 	err = withAdvice(d.To.Host, at != nil, err)
 	closed := sockets.PortClosed(err)
 	j.driver.Step(func(s *core.Core, _ time.Time) { s.Search().SeedFailed(d.To.Host, closed) })
 	switch {
 	case j.life.Closing():
-	case d.Peek && !j.inbox.Alone(): // a node that has members does not need an old seed
+	// The seed was only a hint (Peek) and this node has other members, so this is no join error.
+	case d.Peek && !j.inbox.Alone():
 		j.report.Log.Write(logs.JoinFailed, at, err)
 	default:
 		j.RecordJoin([]error{&Failure{Address: d.To.Host, Unresolved: at == nil, Err: err}})
-		if j.report.HasJoined() && (at == nil || isDown(err)) { // seeds restart; Status tells if none is left
+		// Seeds restart now and then, so this needs no warning. Status reports it if no seed is
+		// left.
+		if j.report.HasJoined() && (at == nil || isDown(err)) {
 			j.report.Log.Write(logs.JoinFailed, at, err)
 			return
 		}
 		text, advice := j.report.Explain(err)
-		if known, ok := backport.AsType[*reason.Error](err); ok { // of tlstransport or quictransport
+		// tlstransport and quictransport return errors with their own advice.
+		if known, ok := backport.AsType[*reason.Error](err); ok {
 			advice = known.Reason.Advice()
 		}
 		if at == nil {
@@ -159,7 +165,8 @@ type seedOutcome struct {
 	failed    bool // a join has failed for another reason
 }
 
-// rememberSeeds keeps the arguments of a Join for later attempts.
+// rememberSeeds passes the arguments of a Join and their outcomes to the protocol, for later
+// retries.
 func (j *Joiner) rememberSeeds(args []string, outcomes []seedOutcome) {
 	var seeds []swim.Seed
 	for i, arg := range args {

@@ -12,42 +12,42 @@ import (
 )
 
 const (
-	// BlockedAfter is how long a call of the program's code may take before it counts as
-	// blocked. A callback that waits for nothing needs far less.
+	// BlockedAfter is how long a callback may run before it is considered blocked. A callback that
+	// waits for nothing needs far less.
 	BlockedAfter = 10 * time.Second
 
 	// blockedCheck is how often reportBlocked checks the calls in progress.
 	blockedCheck = BlockedAfter / 2
 
-	// blockedAgain is how long the log stays silent about a method that it has named.
+	// blockedAgain is the minimum time between two log lines that report the same method as
+	// blocked.
 	blockedAgain = 10 * time.Minute
 
-	// slowQuery is how long AckPayload, GetBroadcasts, SelectNodes and Zone may take. Slower
-	// calls are logged and counted, because packets or timers wait for them. On a busy host
-	// a call that does nothing may take tens of milliseconds.
+	// slowQuery is how long AckPayload, GetBroadcasts, SelectNodes and Zone may take. Slower calls
+	// are logged and counted, because packets or timers wait for them. The limit is this high
+	// because on a busy host even an empty call may take tens of milliseconds.
 	slowQuery = 100 * time.Millisecond
 )
 
-// callGate is the Gate of all calls of the program's code. It knows which calls are in
-// progress, so that the log and Status can name one that blocks.
+// callGate tracks the callbacks in progress, so that the log and Status can name one that blocks.
 type callGate struct {
 	wait.Gate
 	timer  *time.Timer   // calls reportBlocked; set by New
 	checks atomic.Uint32 // how often timer has fired
 
-	mu      sync.Mutex           // leaf
-	running []call               // by place; free places have no method
-	free    []int                // the free places
+	mu      sync.Mutex           // leaf lock
+	running []call               // indexed by slot; a free slot has no method
+	free    []int                // indexes of the free slots
 	watched bool                 // timer is running
-	named   map[string]time.Time // when the log has last named a method
+	named   map[string]time.Time // when each method was last logged as blocked
 }
 
-// call is a call of the program's code in progress.
+// call is a callback in progress.
 type call struct {
 	method string    // such as NotifyJoin
 	about  string    // the member that the call is about, or empty
-	began  time.Time // roughly, for calls that packets wait for
-	named  bool      // the log has named this call
+	began  time.Time // approximate for calls that packets wait for
+	named  bool      // the call has been logged as blocked
 }
 
 func (c call) String() string {
@@ -57,9 +57,9 @@ func (c call) String() string {
 	return c.method + " about " + c.about
 }
 
-// Call runs f, which calls a method of the program. about is the member that the call is about, or empty.
-// After Stop has been called, Call runs nothing and returns false. The caller must hold no lock
-// that a method of the node needs.
+// Call runs f, which calls a method of the program. about is the member that the call is about, or
+// empty. After Stop has been called, Call runs nothing and returns false. The caller must hold no
+// lock that a method of the node needs.
 func (l *Life) Call(method, about string, began time.Time, f func()) bool {
 	slot, ok := l.enterCall(method, about, began)
 	if ok {
@@ -69,7 +69,8 @@ func (l *Life) Call(method, about string, began time.Time, f func()) bool {
 	return ok
 }
 
-// Query is Call for a method that packets or timers wait for, and that f calls that many times.
+// Query is like Call, and also reports the call if it is slow. It is for methods that packets or
+// timers wait for. times is how often f calls the method.
 func (l *Life) Query(method string, times int, began time.Time, f func()) {
 	l.Call(method, "", began, func() {
 		defer l.ReportSlow(method, times, began)
@@ -77,7 +78,8 @@ func (l *Life) Query(method string, times int, began time.Time, f func()) {
 	})
 }
 
-// ReportSlow logs and counts calls that together took longer than slowQuery.
+// ReportSlow logs and counts the named callback as slow if more than slowQuery has passed since
+// began. times is how often it was called in that time.
 func (l *Life) ReportSlow(name string, times int, began time.Time) {
 	took := time.Since(began)
 	if took <= slowQuery {
@@ -88,11 +90,12 @@ func (l *Life) ReportSlow(name string, times int, began time.Time) {
 	l.log.Write(logs.SlowCallback, name, took, times)
 }
 
-// SlowQueries returns how often ReportSlow has found calls slow.
+// SlowQueries returns the number of slow callbacks that ReportSlow has reported.
 func (l *Life) SlowQueries() uint64 { return l.slowQueries.Load() }
 
-// Checks returns a number that changes every few seconds while calls run. A Call that makes many calls of the program
-// ends when it does, so that the log does not take them for one that blocks.
+// Checks returns how often the node has checked for blocked callbacks, which it does every few
+// seconds. A Call that runs many callbacks in a row must return when this number changes, or the
+// log would report them as one blocked callback.
 func (l *Life) Checks() uint32 { return l.callbacks.checks.Load() }
 
 func (l *Life) enterCall(method, about string, began time.Time) (slot int, ok bool) {
@@ -100,7 +103,8 @@ func (l *Life) enterCall(method, about string, began time.Time) (slot int, ok bo
 	if !c.Enter() {
 		return 0, false
 	}
-	sockets.Rouse() // or a call that computes keeps the whole process from reading its sockets
+	// Without this, a callback that computes could keep the whole process from reading its sockets.
+	sockets.Rouse()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if last := len(c.free) - 1; last >= 0 {
@@ -130,7 +134,7 @@ func (l *Life) leaveCall(slot int) {
 	c.Leave()
 }
 
-// Longest returns the call of the program's code that has been running for longest, and since when.
+// Longest returns the name and start time of the oldest callback in progress.
 func (l *Life) Longest() (name string, began time.Time, ok bool) {
 	c := &l.callbacks
 	c.mu.Lock()
@@ -144,8 +148,8 @@ func (l *Life) Longest() (name string, began time.Time, ok bool) {
 	return longest.String(), longest.began, ok
 }
 
-// reportBlocked names the calls that block in the log. The timer of callGate runs it every
-// blockedCheck while there are calls.
+// reportBlocked logs the callbacks that are blocked. callGate.timer runs it every blockedCheck
+// while callbacks are in progress.
 func (l *Life) reportBlocked() {
 	if !l.loops.Enter() {
 		return
@@ -156,7 +160,7 @@ func (l *Life) reportBlocked() {
 	}
 }
 
-// blocked returns the calls to name now: one for each method, and each method once in
+// blocked returns the blocked calls to log now. It returns each method at most once in
 // blockedAgain.
 func (c *callGate) blocked(now time.Time) (found []call) {
 	c.mu.Lock()

@@ -5,8 +5,8 @@ import (
 	"runtime/metrics"
 )
 
-// Started returns how many goroutines the process has started, or 0 if the runtime does not say. It is several times
-// quicker than Current.
+// Started returns how many goroutines the process has started, or 0 if the runtime does not say. It
+// is several times faster than stacktrace.Current.
 func Started() uint64 {
 	count := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
 	metrics.Read(count)
@@ -16,8 +16,8 @@ func Started() uint64 {
 	return count[0].Value.Uint64()
 }
 
-// GrowStack gives a new goroutine the stack that the work on a stream needs. A stack that is too small is doubled and
-// moved with all its frames. That costs little while it has no frames.
+// GrowStack gives a new goroutine the stack that the work on a stream needs. A stack that is too
+// small is doubled and moved with all its frames. That costs little while it has no frames.
 //
 //go:noinline
 func GrowStack() {

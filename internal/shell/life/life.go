@@ -1,8 +1,10 @@
-// Package life keeps track of the goroutines of a node and of its calls of the program's code, from Create to
+// Package life tracks the goroutines of a node and its calls of the program's code, from Create to
 // Shutdown.
 //
-// A loop is a goroutine that ends soon after the transport is closed. A worker is one that may be inside the
-// program's code, and so may never end. A wire is one that needs the transport for a last word.
+// There are three kinds of goroutine. A loop ends soon after the transport is closed. A worker may
+// be inside the program's code, and so may never end. An idle-connection loop watches a
+// crash-detection connection (Config.Wires), and must send a close notification before the
+// transport is closed.
 package life
 
 import (
@@ -17,35 +19,35 @@ import (
 )
 
 const (
-	// Grace is how long Shutdown waits for the program's code that is running:
-	// callbacks, and writes of a custom transport. Most of them return within this time.
-	// Shutdown does not wait for one that blocks longer, because it may be the caller of
-	// Shutdown.
+	// Grace is how long Shutdown waits for running callbacks and for writes of a custom transport.
+	// Most of them return within this time. Shutdown cannot wait until they return, because one of
+	// them may be its caller.
 	Grace = 10 * time.Millisecond
 
-	// loopsGrace is how long Shutdown waits for the loops while a callback runs. A callback
-	// may hold up a loop for ever, for example if it needs a lock that the caller of Shutdown holds.
+	// loopsGrace is how long Shutdown waits for the loops while a callback runs. A callback may
+	// hold up a loop for ever, for example if it needs a lock that the caller of Shutdown holds.
 	loopsGrace = 100 * time.Millisecond
 
-	// streamsGrace is how long Shutdown waits for the wires of a custom transport, and then for the
-	// loops. Closing a stream of that transport may not end a Read or Write that waits: the Close of
-	// a QUIC stream ends only the sending direction.
+	// streamsGrace is how long Shutdown waits for the idle-connection loops, and again for the
+	// other loops, if the transport is a custom one. Closing a stream of such a transport may not
+	// interrupt a blocked Read or Write: the Close of a QUIC stream ends only the sending
+	// direction.
 	streamsGrace = time.Second
 )
 
-// Life counts the goroutines of one node. Each is a loop, a wire or a worker. Stop waits for loops and wires, but
-// for workers and calls only Grace, because a callback may have called Shutdown.
+// Life counts the goroutines of one node. Stop waits for both kinds of loop to end. It waits for
+// workers and callbacks only for Grace, because a callback may have called Shutdown.
 //
 //	packet.Serve, driver.Run, stream.Serve  loops: from Create to Shutdown
 //	the reloading of keys                   loops: the same, with a KeySource
-//	joining's call.run                  loops: for each argument and address of a Join
+//	joining's call.run                      loops: for each argument and address of a Join
 //	stream's serveStream, each swim.Dial    loops, then workers: for each stream
-//	stream's idleConnLoop                       wires, then workers: for each open wire
+//	stream's idleConnLoop                   idle-connection loops, then workers: for each connection
 //	stream's openStream                     workers: while the transport dials
 //	inbox's deliverNext                     workers: for each event or burst of events
 //	inbox's messageLoop                     workers: while there is something to deliver
 //	inbox.Watch.Notify                      workers: for each Watch with a Notify
-//	inbox.NotifyJoined                        workers: until the program has the user data
+//	inbox.NotifyJoined                      workers: until the program has the user data
 //	packet's writeLoop                      workers: while packets wait for a custom transport
 //	channel's receiveLoop and streamLoop    workers: while messages of the channel wait
 //	seal.Source.Load                        workers: while the KeySource runs
@@ -59,7 +61,7 @@ type Life struct {
 
 	callbacks     callGate    // calls of user code in progress
 	loops         wait.Gate   // goroutines that end soon after stop is closed
-	idleConnLoops wait.Gate   // goroutines that end when their wires have sent a close notification
+	idleConnLoops wait.Gate   // goroutines that end after sending a close notification
 	workers       wait.Gate   // goroutines that may be inside user code
 	closing       atomic.Bool // Shutdown has been called
 	ctx           context.Context
@@ -71,7 +73,8 @@ type Life struct {
 	stopGroup context.CancelFunc
 }
 
-// New returns the Life of a node. consequence says for the log why it matters that a method of the program blocks.
+// New returns the Life of a node. consequence returns a text for the log that says what goes wrong
+// while the given method of the program blocks.
 func New(log *logs.Logger, meter *meter.Meter, consequence func(method string) string) *Life {
 	l := &Life{log: log, meter: meter, consequence: consequence, stop: make(chan struct{}), done: make(chan struct{})}
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
@@ -87,11 +90,12 @@ func (l *Life) Closing() bool { return l.closing.Load() }
 // Context returns a context that ends with ErrShutdown when Stop has been called.
 func (l *Life) Context() context.Context { return l.ctx }
 
-// GroupContext returns the context in which a view.Group runs, and which has ended when Shutdown
-// returns. A test cluster cancels it to end the group before the node.
+// GroupContext returns the context in which a view.Group runs. Shutdown ends it. A test cluster
+// cancels it earlier, to stop the group before the node.
 func (l *Life) GroupContext() (context.Context, context.CancelFunc) { return l.group, l.stopGroup }
 
-// Stopped returns a channel that is closed when the transport is down. Loops end then at the latest.
+// Stopped returns a channel that is closed when the transport is down. Loops end then at the
+// latest.
 func (l *Life) Stopped() <-chan struct{} { return l.stop }
 
 // Bind returns a context that ends with ctx or with Shutdown.
@@ -104,7 +108,8 @@ func (l *Life) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
 	}
 }
 
-// Loop runs f on a new goroutine, as a loop. Like the other methods that start one, it returns false if it is too late.
+// Loop runs f on a new goroutine, as a loop. Like the other methods that start a goroutine, it
+// returns false if Stop no longer allows one.
 func (l *Life) Loop(f func()) bool { return start(&l.loops, f) }
 
 // Work runs f on a new goroutine, as a worker.
@@ -121,19 +126,21 @@ func start(g *wait.Gate, f func()) bool {
 	return true
 }
 
-// EnterWork counts the caller, or a goroutine that it starts, as a worker until LeaveWork. Unlike Work it does not allocate.
+// EnterWork counts the caller, or a goroutine that it starts, as a worker until LeaveWork. Unlike
+// Work it does not allocate.
 func (l *Life) EnterWork() bool { return l.workers.Enter() }
 
 // LeaveWork undoes a successful EnterWork.
 func (l *Life) LeaveWork() { l.workers.Leave() }
 
-// LoopThenWork runs f as a loop. If f returns a function, the goroutine then runs that as a worker, so that the
-// program can call Shutdown from it.
+// LoopThenWork runs f as a loop. If f returns a function, the goroutine then runs that as a worker,
+// so that the program can call Shutdown from it.
 func (l *Life) LoopThenWork(f func() (work func())) bool {
 	return l.startThenWork(&l.loops, func() func() { GrowStack(); return f() })
 }
 
-// IdleConnThenWork is LoopThenWork for a wire. f must end with Context, because the transport stays open until then.
+// IdleConnThenWork is like LoopThenWork, but runs f as an idle-connection loop. f must return when
+// Context ends, because Stop waits for f before it closes the transport.
 func (l *Life) IdleConnThenWork(f func() (work func())) bool {
 	return l.startThenWork(&l.idleConnLoops, f)
 }
@@ -154,15 +161,15 @@ func (l *Life) startThenWork(g *wait.Gate, f func() (work func())) bool {
 	return true
 }
 
-// Ending has what Stop does for the other parts, in this order.
+// Ending holds the functions that Stop calls to shut down the node's other parts, in this order.
 type Ending struct {
-	StopQueues     func() // no call of the program can begin any more
-	CloseTransport func() // the wires have sent a close notification
-	AwaitTransport func() // the loops have ended; nil for a custom transport
+	StopQueues     func() // called when no callback can begin any more
+	CloseTransport func() // called when the close notifications have been sent
+	AwaitTransport func() // called when the loops have ended; nil for a custom transport
 }
 
-// streamsOverdue returns a channel that receives when Stop must give up on goroutines that may be
-// stuck in a stream. That never happens with a NetTransport.
+// streamsOverdue returns a channel that fires when Stop must give up on goroutines that may be
+// stuck in a stream of a custom transport. With a NetTransport it never fires.
 func (e Ending) streamsOverdue() <-chan time.Time {
 	if e.AwaitTransport != nil {
 		return nil
@@ -203,9 +210,9 @@ func (l *Life) Stop(e Ending) {
 	close(l.done)
 }
 
-// awaitLoops waits for the end of the loops, also those of a NetTransport. It gives up if a
-// callback still runs after loopsGrace, because a loop may have called it. With a custom transport
-// it gives up after streamsGrace in any case.
+// awaitLoops waits for the loops to end, including those of a NetTransport. It gives up if a
+// callback still runs after loopsGrace, because a loop may be inside that callback. With a custom
+// transport it gives up after streamsGrace in any case.
 func (l *Life) awaitLoops(e Ending) {
 	ended := make(chan struct{})
 	go func() { // ends with the last loop

@@ -12,8 +12,8 @@ import (
 
 // Limits on one packet.
 const (
-	// packetNesting is how deep compound and compressed messages may lie in one
-	// another. Members nest two deep: a compound in a compressed message.
+	// packetNesting is how deep compound and compressed messages may be nested. Members nest two
+	// deep: a compound in a compressed message.
 	packetNesting = 4
 
 	// packetExpansion bounds the bytes that come out of all compressed messages of one
@@ -22,12 +22,13 @@ const (
 	packetExpansion       = 4 << 20
 	packetExpansionFactor = 16
 
-	// packetMessages bounds the messages of one packet, those that hold others and empty
-	// ones included, because refusing a message takes time too. Members send up to 257.
+	// packetMessages bounds the messages of one packet. Compound, compressed and empty messages are
+	// counted too, because even refusing a message takes time. Members send up to 257.
 	packetMessages = 1024
 
-	// packetPings bounds the pings, indirect pings, offers and requests of one packet, because this node
-	// sends a packet for each, and the sender decides where to. Members send one.
+	// packetPings bounds the pings, indirect pings and wire.TypeShortAlive messages in one packet,
+	// because each makes this node send a packet to an address of the sender's choice. Members send
+	// one.
 	packetPings = 4
 
 	// packetBatch is how many messages are handled in one step.
@@ -37,24 +38,22 @@ const (
 	packetBurst = 32
 )
 
-// Limits on what packets decompress to. A packet of 1400 bytes can ask for a thousand
-// times its length.
+// Limits on decompression. A packet of 1400 bytes can expand to a thousand times its length.
 const (
-	// freeDecompressed is how many bytes each packet may decompress to even when
-	// decompressRate is used up. Decompressing them takes 20 µs. If UDPBufferSize is larger,
-	// it counts instead, up to freeDecompressedMax, because members compress packets of that
-	// size.
+	// freeDecompressed is how many bytes each packet may decompress to even when decompressRate is
+	// used up. Decompressing them takes 20 µs. A larger UDPBufferSize raises the allowance, up to
+	// freeDecompressedMax, because members compress packets of that size.
 	freeDecompressed    = 4 << 10
 	freeDecompressedMax = 64 << 10
 
-	// decompressRate is how many bytes per second all packets together may decompress to in
-	// addition. With LZW this takes a tenth of a processor.
+	// decompressRate is how many bytes per second all packets together may decompress to beyond
+	// their free allowance. With LZW this takes a tenth of a CPU.
 	decompressRate = 16 << 20
 )
 
 var errBudget = errors.New("too much to decompress at the moment")
 
-// decompressionBudget allows decompressRate bytes a second, and the bytes of one second at once.
+// decompressionBudget allows decompressRate bytes a second, in bursts of up to one second's worth.
 // The zero value is a full budget.
 type decompressionBudget struct{ limiter rate.Limiter }
 
@@ -70,7 +69,8 @@ func (b *decompressionBudget) spend(bytes int) {
 	b.limiter.Spend(time.Duration(bytes) * time.Second / decompressRate)
 }
 
-// freeDecompression is how many bytes each packet may decompress to. size is Settings.Size.
+// freeDecompression returns how many bytes each packet may decompress to without using the budget.
+// size is Settings.Size.
 func freeDecompression(size int) int {
 	return min(max(freeDecompressed, size), freeDecompressedMax)
 }

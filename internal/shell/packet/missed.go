@@ -9,27 +9,30 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Gossip leaves a member out while a custom transport blocks on a write to it. Meanwhile the Delegate may
-// spend all transmissions of a broadcast on the other members, and no push/pull repeats a broadcast. So the
-// outbox keeps the broadcasts of that time, and the member gets them when the write has returned.
+// Gossip skips a member while a custom transport blocks on a write to it. Meanwhile the Delegate
+// may spend all transmissions of a broadcast on the other members, and no push/pull repeats a
+// broadcast. So the outbox keeps the broadcasts of that time, and sends them to the member when the
+// write has returned.
 
 const (
-	// A write is blocked if it takes blockedWrite or longer. After a shorter one, the member's next turn comes in time.
+	// A write to a custom transport is considered blocked if it takes blockedWrite or longer. After
+	// a shorter write, the member still gets the broadcasts by regular gossip.
 	blockedWrite = time.Second
 
 	// missedTTL is for how long after its last transmission a broadcast is still worth sending.
 	missedTTL = 10 * time.Second
 
-	// missedBytes bounds missedBroadcasts. Each broadcast counts missedCost more than its length.
+	// missedBytes bounds the memory of missedBroadcasts. Each broadcast takes its length plus
+	// missedCost.
 	missedBytes = 128 << 10
 	missedCost  = 64
 )
 
-// missedBroadcasts holds broadcasts, each with the time of its last transmission. When the newer half is full,
-// the older half is dropped.
+// missedBroadcasts holds broadcasts, each with the time of its last transmission. When the map
+// newer is full, it replaces older.
 type missedBroadcasts struct {
 	newer, older map[string]time.Time
-	bytes        int // in newer
+	bytes        int // total cost of the broadcasts in newer
 }
 
 func (b *missedBroadcasts) add(now time.Time, msgs [][]byte) {
@@ -49,7 +52,7 @@ func (b *missedBroadcasts) add(now time.Time, msgs [][]byte) {
 	}
 }
 
-// since returns the broadcasts that were sent at that time or later, oldest first.
+// since returns the broadcasts that were last sent at or after from, oldest first.
 func (b *missedBroadcasts) since(from time.Time) []string {
 	sent := map[string]time.Time{}
 	maps.Copy(sent, b.older)
@@ -58,7 +61,8 @@ func (b *missedBroadcasts) since(from time.Time) []string {
 	return slices.SortedFunc(maps.Keys(sent), func(x, y string) int { return sent[x].Compare(sent[y]) })
 }
 
-// keepIfMissed keeps the broadcasts that the Delegate has returned, if a write of gossip is slow now.
+// keepIfMissed stores broadcasts that the Delegate has just returned, if a write of gossip has been
+// in progress for swim.SlowWrite or longer.
 func (o *outbox) keepIfMissed(msgs [][]byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -67,8 +71,9 @@ func (o *outbox) keepIfMissed(msgs [][]byte) {
 	}
 }
 
-// sendMissed sends the broadcasts that the destination of w has missed during a blocked write. It gives up
-// at the first error, and at the first write that blocks again, because the member may be gone.
+// sendMissed sends the broadcasts that the destination of w has missed during a blocked write. It
+// gives up at the first error, and at the first write that blocks again, because the member may be
+// gone.
 func (s *Sender) sendMissed(w *writer) {
 	s.outbox.mu.Lock()
 	msgs := s.outbox.missed.since(time.Now().Add(-min(time.Since(w.began), missedTTL)))
@@ -85,7 +90,9 @@ func (s *Sender) sendMissed(w *writer) {
 			}
 			p.parts = append(p.parts, part)
 		}
-		slices.Reverse(p.parts) // receivers deliver the last part first, and a newer broadcast may replace an older one
+		// Receivers deliver the last part first. Keep the order, because a newer broadcast may
+		// replace an older one.
+		slices.Reverse(p.parts)
 		began := time.Now()
 		err := s.sendPacket(p, &swim.Datagram{To: w.to, Sealing: s.driver.SealingFor(w.to)}, p.parts, true)
 		if err != nil || time.Since(began) >= blockedWrite {

@@ -16,63 +16,65 @@ import (
 )
 
 const (
-	// A peer that does not read must not fill the memory. outboxWriterBytes bounds one writer.left,
-	// and outboxBytes all of them together. outboxBytes also bounds the line, which is counted
-	// separately, so that such peers do not block the packets to others.
+	// These limits keep a peer that does not read from filling the memory. outboxWriterBytes bounds
+	// the queue of one writer (writer.left), and outboxBytes all these queues together. The shared
+	// queue, outbox.line, has another outboxBytes, so that such peers do not block packets to
+	// others.
 	outboxWriterBytes = 16 << 20
 	outboxBytes       = 64 << 20
 
-	// outboxPacketCost is what a waiting packet takes in memory besides its bytes.
+	// outboxPacketCost is the memory overhead of a waiting packet, in bytes.
 	outboxPacketCost = 128
 
 	// outboxWriters bounds the goroutines that write.
 	outboxWriters = 8192
 
-	// outboxTimeout is how long a packet waits for a writer before more writers start.
-	// Most transports need less time for a packet, and then one writer is enough.
+	// outboxTimeout is how long a packet waits for a writer before more writers start. Most
+	// transports need less time for a packet, and then one writer is enough.
 	outboxTimeout = time.Millisecond
 
-	// Bounds on the memory that an empty outQueue keeps, in packets, and on outbox.texts.
+	// An empty outQueue keeps room for outboxKeep packets. outboxTexts bounds the entries of
+	// outbox.texts.
 	outboxKeep  = 2048
 	outboxTexts = 4096
 
-	// outboxBusy is how many packets are sent between two calls of Trim before
-	// outbox.texts is used. Making a text costs an allocation, but keeping it takes 120 bytes
-	// for each member.
+	// outboxBusy is how many packets must be sent between two calls of Trim before addresses are
+	// cached in outbox.texts. Formatting an address costs an allocation, but caching it takes 120
+	// bytes for each member.
 	outboxBusy = 1000
 )
 
-// outbox gives packets to a custom transport, on goroutines of its own, because the
-// transport may block while it sets up a connection or while a peer does not read.
+// outbox gives packets to a custom transport, on goroutines of its own, because the transport may
+// block while it sets up a connection or while a peer does not read.
 //
 //	pushPacket → line → writeLoop → transport
 //
-// Usually one writer takes the packets out of the line, one after the other, and ends when
-// the line is empty. While a packet waits for longer than outboxTimeout, the number of
-// writers doubles every outboxTimeout. So one destination that blocks the transport delays
-// the others by about a millisecond.
+// line is the shared queue. Usually one writer takes the packets out of it, one after the other,
+// and ends when it is empty. While a packet waits for longer than outboxTimeout, the number of
+// writers doubles every outboxTimeout. So one destination that blocks the transport delays the
+// others by about a millisecond.
 //
 // Two writers never write to one destination. A writer that finds a packet for another writer's
-// destination in the line hands the packet to that writer. So packets to one destination keep
-// their order.
+// destination hands the packet to that writer. So packets to one destination keep their order.
 //
-// Gossip to a member and the other packets to that member count as two destinations. So pings
+// Gossip to a member and the other packets to that member are treated as two destinations. So pings
 // and acks do not wait behind gossip when the transport is slow.
 type outbox struct {
-	mu        sync.Mutex // leaf
+	mu        sync.Mutex // leaf lock
 	line      outQueue
 	writers   []*writer
-	leftBytes int           // in writer.left of all writers
+	leftBytes int           // total bytes in writer.left of all writers
 	idle      chan struct{} // closed when the last writer ends; made by Flush
-	ticking   bool          // addWriters will be called
+	ticking   bool          // a call of addWriters is scheduled
 	tick      uint          // counts the calls of addWriters
 	missed    missedBroadcasts
 
-	texts map[netip.AddrPort]string // addresses in the form that transports take
+	texts map[netip.AddrPort]string // cache of formatted addresses
 	asked int                       // calls of text since the last Trim
 }
 
-// route is one destination.
+// route identifies a destination. Gossip to a member has a different route than other packets to
+// it.
 type route struct {
 	to     swim.Endpoint
 	gossip bool
@@ -83,17 +85,17 @@ type outPacket struct {
 	route
 	buf  []byte
 	seq  uint32 // sequence number of the ping in it, or 0
-	tick uint   // outbox.tick when the packet came
+	tick uint   // outbox.tick when the packet was queued
 }
 
 func (p *outPacket) cost() int { return len(p.buf) + outboxPacketCost }
 
-// writer is the state of a writeLoop. Only outbox.take changes it.
+// writer is the state of one writeLoop. Only outbox.take changes it.
 type writer struct {
-	outPacket           // the packet that it is writing
-	addr      string    // the text of to
-	began     time.Time // when it took the packet, if that is gossip
-	left      outQueue  // packets to the same destination that other writers found in the line
+	outPacket           // the packet being written
+	addr      string    // the packet's address as text
+	began     time.Time // when the write began; set only for gossip
+	left      outQueue  // packets for the same destination, handed over by other writers
 }
 
 func (w *writer) begin() {
@@ -144,8 +146,8 @@ func (s *Sender) startWriter() {
 	}
 }
 
-// addWriters doubles the writers if a packet has been in the line since the last tick. It is
-// called every outboxTimeout while packets are in the line.
+// addWriters doubles the number of writers if a packet has been waiting in outbox.line since the
+// previous call. It is called every outboxTimeout while packets wait there.
 func (s *Sender) addWriters() {
 	o := &s.outbox
 	o.mu.Lock()
@@ -165,7 +167,7 @@ func (s *Sender) addWriters() {
 }
 
 // writeLoop gives packets to the transport until none is left for w. startWriter starts it.
-// Shutdown waits for it, but only life.Grace, because the transport may block.
+// Shutdown waits for it only for life.Grace, because the transport may block.
 func (s *Sender) writeLoop(w *writer) {
 	defer s.life.LeaveWork()
 	for s.outbox.take(w) {
@@ -178,7 +180,8 @@ func (s *Sender) writeLoop(w *writer) {
 	}
 }
 
-// writeTimed gives the packet of w to the transport. It tells the protocol if gossip is slow or fails.
+// writeTimed gives the packet of w to the transport. It tells the protocol if gossip is slow or
+// fails.
 func (s *Sender) writeTimed(w *writer) error {
 	if !w.gossip {
 		return s.writeCustom(w.buf, w.addr, w.to.Name)
@@ -232,8 +235,8 @@ func (o *outbox) take(w *writer) bool {
 	return false
 }
 
-// writerTo returns the writer to a destination, or nil. A packet that is queued now has to
-// wait for that writer.
+// writerTo returns the writer that is writing to r, or nil. A new packet for r has to wait for that
+// writer.
 func (o *outbox) writerTo(r *route) *writer {
 	for _, w := range o.writers {
 		if w.route == *r {
@@ -246,7 +249,7 @@ func (o *outbox) writerTo(r *route) *writer {
 // outQueue holds packets, oldest first.
 type outQueue struct {
 	packets wait.Queue[outPacket]
-	bytes   int // their cost
+	bytes   int // total cost of the packets
 }
 
 func (q *outQueue) len() int          { return q.packets.Len() }
@@ -263,7 +266,7 @@ func (q *outQueue) pop(p *outPacket) {
 	q.packets.Trim(outboxKeep)
 }
 
-// text returns to.String(). A busy node remembers it for the next packet.
+// text returns to.String(). A busy node caches the result.
 func (o *outbox) text(to *swim.Endpoint) string {
 	if !to.Addr.IsValid() {
 		return to.Host
@@ -283,7 +286,8 @@ func (o *outbox) text(to *swim.Endpoint) string {
 	return text
 }
 
-// Trim forgets the texts if few packets were sent since the last call, and the missed broadcasts if no write is under way.
+// Trim frees memory: the address cache if few packets were sent since the last call, and the missed
+// broadcasts if no write is in progress.
 func (s *Sender) Trim() {
 	o := &s.outbox
 	o.mu.Lock()

@@ -1,9 +1,13 @@
-// Package packet takes packets from the transport to the protocol (Reader), and from the protocol and the program
-// to the transport (Sender). Package envelope encrypts and decrypts them.
+// Package packet takes packets from the transport to the protocol (Reader), and from the protocol
+// and the program to the transport (Sender). Package envelope encrypts and decrypts them.
 //
-//	reader.go  packets in; replay.go: those that may be recordings; limits.go: what one packet may cost
-//	sender.go  packets out; split.go: those that are too long for tunnels
-//	outbox.go  packets that wait for a custom transport; missed.go: broadcasts that a member has missed meanwhile
+//	reader.go  incoming packets
+//	replay.go  protection against replayed packets
+//	limits.go  what one incoming packet may cost
+//	sender.go  outgoing packets
+//	split.go   packets that are too long for tunnels
+//	outbox.go  packets that wait for a custom transport
+//	missed.go  broadcasts that a member has missed while a write was blocked
 //	recent.go  which user messages are new
 package packet
 
@@ -22,12 +26,15 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Settings are read at each use.
+// Settings are functions that read the current configuration. They are called at each use.
 type Settings struct {
-	Size      func() int              // Config.UDPBufferSize
-	Room      func() int              // how many bytes of messages, each with 2 more for its length, fit into a packet
+	Size func() int // Config.UDPBufferSize
+	// Room returns how many bytes of messages fit into a packet. Each message takes 2 extra bytes
+	// for its length.
+	Room      func() int
 	CheckName func(name string) error // enforces Config.RequireNodeNames
-	Layer     func(body []byte)       // gets the payload of a wire.TypeLayer; does not keep it and does not wait
+	// Layer receives the body of a wire.TypeLayer message. It must not keep body or block.
+	Layer func(body []byte)
 }
 
 const (
@@ -39,9 +46,10 @@ const (
 	UDPPayloadMax = 65535 - 20 - 8
 )
 
-// Program is what packets need of the user's code.
+// Program is the part of the user's code that Reader and Sender call.
 type Program interface {
-	// Screens reports whether AllowSource or Admit may refuse anything. Vetoes reports whether Admit calls a delegate.
+	// Screens reports whether AllowSource or Admit may refuse anything. Vetoes reports whether
+	// Admit calls a delegate.
 	Screens() bool
 	Vetoes() bool
 
@@ -51,21 +59,24 @@ type Program interface {
 	// Admit returns an error, and the reason to count, if an alive record is refused.
 	Admit(a *wire.Alive) (reason.Reason, error)
 
-	// AckPayload appends what the program adds to an ack. AddsToAcks says whether to ask.
+	// AckPayload appends the program's payload for an ack to dst. It is called only if AddsToAcks
+	// returns true.
 	AddsToAcks() bool
 	AckPayload(dst []byte) []byte
 
-	// HasDelegate reports whether the program takes user messages, and HasBroadcasts whether it may give any.
+	// HasDelegate reports whether the program receives user messages, and HasBroadcasts whether it
+	// may have any to send.
 	HasDelegate() bool
 	HasBroadcasts() bool
 
-	// TakeMessage is that of layer.PacketLayer.
+	// TakeMessage calls layer.PacketLayer.TakeMessage, if the Delegate has that method.
 	TakeMessage(msg []byte) (held int, taken bool)
 
-	// EndSilence precedes the first packet after a gap of more than shortestSilence.
+	// EndSilence is called before the first packet after a gap of more than shortestSilence.
 	EndSilence(gap time.Duration)
 
-	// Broadcasts returns user messages to fill a packet. They belong to the program. It is called inside a life.Call.
+	// Broadcasts returns user messages to fill a packet. The program still owns their memory. It is
+	// called inside a life.Call.
 	Broadcasts(room int, forwardQueue uint8, seq uint32) [][]byte
 }
 
@@ -76,23 +87,24 @@ type Verifier interface {
 	CheckLeave(d *wire.Dead)
 }
 
-// Transport carries packets away. One of its fields is set.
+// Transport sends packets. Exactly one of its fields is set.
 type Transport struct {
-	// Socket is a NetTransport, which does not block and does not keep buf. It uses host if addr is invalid.
+	// Socket sends through a NetTransport. It does not block or keep buf, and uses host if addr is
+	// invalid.
 	Socket func(buf []byte, addr netip.AddrPort, host string) error
 
-	// Custom is any other transport. It may block, and owns buf.
+	// Custom sends through any other transport. It may block, and owns buf.
 	Custom func(buf []byte, addr, name string) error
 }
 
-// Packet is memberlist.Packet.
+// Packet has the same fields as memberlist.Packet.
 type Packet struct {
 	Buf       []byte
 	From      net.Addr
 	Timestamp time.Time
 }
 
-// New returns the two directions of a node's packets. v is nil if the node has no Identity.
+// New returns the Reader and the Sender of a node. v is nil if the node has no Identity.
 func New(settings Settings, p Program, v Verifier, t Transport, c *envelope.Codec, d *driver.Driver, b *inbox.Inbox, r *report.Reporter, l *life.Life) (*Reader, *Sender) {
 	recent := new(recentMessages)
 	return &Reader{size: settings.Size, layer: settings.Layer, program: p, verifier: v, codec: c, driver: d, inbox: b, report: r, life: l, recent: recent},

@@ -17,30 +17,35 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A packet in version 2 is used only if seal.Sessions finds it fresh. If its time does not fit, it is
-// a recording, or one of the two clocks is wrong. The receiver holds it and finds out:
+// This file keeps an attacker from replaying captured packets of encryption version 2. A packet is
+// used only if seal.Sessions finds it fresh. If its timestamp does not fit, the packet is unproven:
+// it is a replay, or one of the two clocks is wrong. The receiver holds it and challenges the
+// sender:
 //
 //	sender ── packet ────────────────────────────────► receiver: unproven
 //	       ◄─ challenge ──────────────────────────────
-//	       ── proof, which quotes the challenge's header ► judges the packet again
+//	       ── proof, which quotes the challenge's header ► validates the packet again
 //
-// The proof is checked by the header that it quotes, so a flood of recordings cannot make it fail. Pings and
-// acks do not wait for the proof, so failure detection does not depend on clocks.
+// The receiver checks the proof by the header that it quotes, so a flood of replays cannot make it
+// fail. Pings and acks do not wait for the proof, so failure detection does not depend on clocks.
 
 const (
 	// A node keeps sessionsPerMember sessions for each member, and spareSessions more.
 	sessionsPerMember = 4
 	spareSessions     = 1024
 
-	// When more packets or bytes wait for a proof, the oldest packets are dropped.
+	// If more than maxHeld packets or maxHeldBytes bytes wait for a proof, the oldest packets are
+	// dropped.
 	maxHeld      = 256
 	maxHeldBytes = 1 << 20
 
-	// challengeInterval is the least time between two challenges to one address about one session.
+	// challengeInterval is the minimum time between two challenges to one address about one
+	// session.
 	challengeInterval = 200 * time.Millisecond
 )
 
-// replayGuard is the state of a Reader for version 2. It is made for the first such packet.
+// replayGuard is a Reader's state for detecting replays. It is allocated for the first packet in
+// encryption version 2.
 type replayGuard struct {
 	sessions  seal.Sessions
 	held      []heldPacket // the oldest first
@@ -54,10 +59,11 @@ type heldPacket struct {
 	source     net.Addr
 	received   time.Time
 	since      time.Time
-	challenged swim.Endpoint // where a challenge went because of this packet; may be zero
+	challenged swim.Endpoint // where this packet caused a challenge to be sent, or zero
 }
 
-// useIfFresh handles the body of a packet in version 2.
+// useIfFresh handles the body of a packet in encryption version 2, unless the packet may be a
+// replay.
 func (r *Reader) useIfFresh(body []byte) {
 	if r.guard == nil {
 		r.guard = new(replayGuard)
@@ -67,7 +73,9 @@ func (r *Reader) useIfFresh(body []byte) {
 	g.sessions.Max = sessionsPerMember*r.inbox.NumMembers() + spareSessions
 	switch result := g.sessions.Validate(now, &r.Header); {
 	case result == seal.Replay:
-		r.handleUnproven(body) // a holder of the key may have forged the session, to make the sender look dead
+		// Still handle pings and acks: a holder of the key may have forged the session, to make the
+		// sender look dead.
+		r.handleUnproven(body)
 		r.drop(reason.Replay, errReplay)
 	case envelope.HasType(body, wire.TypeChallenge):
 		r.answerChallenge(body[1:])
@@ -81,8 +89,9 @@ func (r *Reader) useIfFresh(body []byte) {
 	r.trimHeld()
 }
 
-// handleUnproven handles the harmless messages of a packet that may be a recording: see
-// core.Core.HandleUnproven. It returns where the sender can be reached.
+// handleUnproven handles a packet that may be a replay. It uses only pings, acks, and the
+// membership updates that do no harm if replayed. It returns the address at which to challenge the
+// sender.
 func (r *Reader) handleUnproven(body []byte) (sender swim.Endpoint) {
 	sender = *r.sender()
 	r.unproven = true
@@ -94,7 +103,7 @@ func (r *Reader) handleUnproven(body []byte) (sender swim.Endpoint) {
 	return sender
 }
 
-// dispatchUnproven is dispatch for one message of a packet that may be a recording.
+// dispatchUnproven replaces dispatch for one message of a packet that may be a replay.
 func (r *Reader) dispatchUnproven(kind wire.Type, body []byte) {
 	if r.isTimeless(kind, body) {
 		r.addToBatch(kind, body) // cannot fail: isTimeless has decoded it
@@ -115,7 +124,8 @@ func (r *Reader) dispatchUnproven(kind wire.Type, body []byte) {
 	r.unprovenProbes = append(r.unprovenProbes, in)
 }
 
-// attachLeave adds a dead message to the pings before it, if it is the leave message of their sender.
+// attachLeave attaches a dead message to the packet's earlier pings, if it says that their sender
+// has left.
 func (r *Reader) attachLeave(body []byte) {
 	var d wire.Dead
 	if _, err := d.Decode(body); err != nil || !bytes.Equal(d.Node, d.From) {
@@ -128,7 +138,8 @@ func (r *Reader) attachLeave(body []byte) {
 	}
 }
 
-// isTimeless reports whether an update in a doubtful packet may be used: see core.Core.IsTimeless.
+// isTimeless reports whether a message is a membership update that is harmless even as a replay,
+// such as a member's newer signed record. core.Core.IsTimeless decides.
 func (r *Reader) isTimeless(kind wire.Type, body []byte) bool {
 	isUpdate := kind == wire.TypeAlive || kind == wire.TypeSuspect || kind == wire.TypeDead
 	if !isUpdate || r.verifier == nil || r.Sealing != swim.SealNew {
@@ -146,7 +157,7 @@ func (r *Reader) hold(body []byte, sender swim.Endpoint) {
 	g := r.guard
 	p := heldPacket{Opened: r.Opened, body: bytes.Clone(body), source: r.source, received: r.received, since: time.Now()}
 	if udp, ok := r.source.(*net.UDPAddr); ok && udp != nil {
-		p.source = net.UDPAddrFromAddrPort(udp.AddrPort()) // a NetTransport uses the address again
+		p.source = net.UDPAddrFromAddrPort(udp.AddrPort()) // a NetTransport reuses udp
 	}
 	if !slices.ContainsFunc(g.held, func(h heldPacket) bool {
 		return h.challenged == sender && h.Header.Session() == p.Header.Session() && p.since.Sub(h.since) < challengeInterval
@@ -180,7 +191,8 @@ func (r *Reader) answerChallenge(body []byte) {
 	r.driver.Step(func(s *core.Core, _ time.Time) { s.AnswerChallenge(r.sender(), &challenge, r.Header[:]) })
 }
 
-// takeProof learns the sender's clock from the answer to a challenge, and judges its held packets again.
+// takeProof handles the answer to a challenge. It learns the sender's clock, and validates the
+// sender's held packets again.
 func (r *Reader) takeProof(now seal.Time, quoted []byte) {
 	if len(quoted) != seal.HeaderLen || !r.codec.Sealer.MadeRecently(now, (*seal.Header)(quoted)) {
 		r.drop(reason.Replay, errReplay)
@@ -198,7 +210,7 @@ func (r *Reader) takeProof(now seal.Time, quoted []byte) {
 			continue
 		}
 		g.heldBytes -= len(p.body)
-		p.Policy = r.Policy // it may have changed since
+		p.Policy = r.Policy // the policy may have changed while the packet was held
 		r.begin(&Packet{Buf: p.body, From: p.source, Timestamp: p.received})
 		r.Opened = p.Opened
 		if g.sessions.Validate(now, &p.Header) == seal.Fresh {

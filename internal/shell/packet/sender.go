@@ -17,7 +17,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The way of a packet out:
+// The path of an outgoing packet:
 //
 //	Send, for a step, or SendUser, for the program → sendPacket
 //	     → envelope.WrapPacket: compound, compress, checksum, encrypt, label → transport
@@ -35,7 +35,8 @@ type Sender struct {
 	outbox    outbox
 }
 
-// Send sends the datagrams of a step that began at that time: see driver.Outputs.
+// Send implements driver.Outputs.Send: it sends the datagrams of a step. began is the start of that
+// step.
 func (s *Sender) Send(fx *swim.Effects, began time.Time, direct bool) (failed []uint32, sendErr error) {
 	p := packetPool.Get().(*packetBuffers)
 	watch := stopwatch{began: began, together: s.transport.Socket == nil && !direct}
@@ -59,7 +60,8 @@ func (s *Sender) Send(fx *swim.Effects, began time.Time, direct bool) (failed []
 	return failed, sendErr
 }
 
-// packetTooLarge includes the error that the system would return, because programs for hashicorp/memberlist look for that.
+// packetTooLarge returns the error for a packet of n bytes that is too large for UDP. It wraps
+// EMSGSIZE, because programs written for hashicorp/memberlist check for that.
 func packetTooLarge(n int) error {
 	return fmt.Errorf("%w: %w", reason.MessageTooLarge(n, UDPPayloadMax), syscall.EMSGSIZE)
 }
@@ -84,7 +86,7 @@ func (s *Sender) SendUser(to *swim.Endpoint, checksum bool, msg []byte) error {
 }
 
 func (s *Sender) wrapAndSendUser(to *swim.Endpoint, checksum bool, msg []byte) error {
-	// Compressed, such a message might fit into a packet, but receivers would refuse it.
+	// Once compressed, such a large message might fit into a packet, but receivers would refuse it.
 	if s.transport.Socket != nil && len(msg) > wire.MaxDecompressed {
 		return packetTooLarge(len(msg))
 	}
@@ -95,9 +97,11 @@ func (s *Sender) wrapAndSendUser(to *swim.Endpoint, checksum bool, msg []byte) e
 	return s.sendPacket(p, &swim.Datagram{To: *to, Checksum: checksum, Sealing: s.driver.SealingFor(*to)}, p.parts, true)
 }
 
-// Fits reports whether the messages fit into one packet that needs no fragments: see safePacket.
+// Fits reports whether the messages fit into one packet. Unless the program has raised
+// UDPBufferSize, that packet may have safePacket bytes at most.
 func (s *Sender) Fits(msgs ...[]byte) bool {
-	room := min(s.settings.Room(), UDPPayloadMax-DefaultSize) // the headers take less than DefaultSize
+	// DefaultSize is more than enough to leave room for the headers.
+	room := min(s.settings.Room(), UDPPayloadMax-DefaultSize)
 	if size := s.settings.Size(); size <= DefaultSize {
 		room -= max(0, size-safePacket)
 	}
@@ -114,13 +118,13 @@ func (s *Sender) Post(d *swim.Datagram, msgs ...[]byte) error {
 	return s.sendPacket(p, d, msgs, false)
 }
 
-// sendDatagram sends a packet that a step asks for. If the packet has room, sendDatagram
-// asks the Delegate for broadcasts to fill it. p must be empty, and is empty afterwards.
-// watch times the Delegate. direct says that the caller may wait for the transport.
+// sendDatagram sends one datagram of a step. If the packet has room, sendDatagram asks the Delegate
+// for broadcasts to fill it. buffers must be empty, and is empty afterwards. watch times the
+// Delegate. direct is true if the caller may wait for the transport.
 func (s *Sender) sendDatagram(buffers *packetBuffers, datagram *swim.Datagram, msgs [][]byte, watch *stopwatch, direct bool) error {
 	wouldOnlyRepeat := datagram.Optional && buffers.repeats
 	if buffers.underHalfFull && (datagram.OnlyIfHalfFull || wouldOnlyRepeat) {
-		return nil // the broadcasts wait for pings, acks and later rounds
+		return nil // pings, acks and later rounds will carry the broadcasts
 	}
 	buffers.underHalfFull, buffers.repeats = false, false
 	canFill := datagram.Room > UserOverhead && s.program.HasBroadcasts()
@@ -132,10 +136,10 @@ func (s *Sender) sendDatagram(buffers *packetBuffers, datagram *swim.Datagram, m
 	buffers.parts = append(buffers.parts, msgs...)
 	s.fill(buffers, datagram, watch)
 	err := s.sendParts(buffers, datagram, buffers.parts, direct)
-	// User messages for which the first packet has no room go into further packets. A
-	// packet that is too long may be lost, and with it the ping or ack.
+	// User messages that do not fit into the first packet go into further packets, because an
+	// oversized packet may be lost, and with it the ping or ack.
 	for len(buffers.rest) > 0 {
-		// A message that is longer than a packet, or than a part may be, goes alone.
+		// A message that exceeds a packet, or the limit for a part of a compound, is sent alone.
 		n := 0
 		left := s.settings.Room()
 		for n < len(buffers.rest) && n < wire.MaxCompoundParts {
@@ -148,7 +152,7 @@ func (s *Sender) sendDatagram(buffers *packetBuffers, datagram *swim.Datagram, m
 			n++
 		}
 		rest := *datagram
-		rest.Seq, rest.Gossip = 0, true // no ping or ack waits behind it
+		rest.Seq, rest.Gossip = 0, true // send it as gossip, so that it delays no ping or ack
 		if restErr := s.sendParts(buffers, &rest, buffers.rest[:n], direct); err == nil && datagram.Seq == 0 {
 			err = restErr
 		}
@@ -175,14 +179,18 @@ func (s *Sender) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) {
 	for _, msg := range msgs {
 		size += wire.UserHeaderLen + len(msg)
 	}
-	p.underHalfFull = size > 0 && size < room/2 // otherwise more broadcasts may wait, or one that is too long
+	// The Delegate has probably run out of broadcasts if they take less than half of the room. If
+	// it has returned none, it may have one that is too long for this packet.
+	p.underHalfFull = size > 0 && size < room/2
 	p.repeats = false
 	if d.Gossip && size > 0 {
-		allRepeats := s.recent.sent(msgs) // an optional packet counts as a transmission too
+		// Record the transmission even if the packet is optional.
+		allRepeats := s.recent.sent(msgs)
 		p.repeats = allRepeats && !d.Optional
 	}
 	if cap(p.userMsgs) < size {
-		p.userMsgs = make([]byte, 0, size) // it must not grow later, because p.parts points into it
+		// Allocate all the room now, because p.parts will point into it.
+		p.userMsgs = make([]byte, 0, size)
 	}
 	for _, msg := range msgs {
 		start := len(p.userMsgs)
@@ -217,11 +225,10 @@ func (s *Sender) sendParts(p *packetBuffers, d *swim.Datagram, parts [][]byte, d
 
 // sendPacket puts messages into one packet and sends it.
 //
-// If the transport is a NetTransport, like the one that Create makes, sendPacket calls it
-// directly: a NetTransport does not block, and does not keep the packet, so the buffer is used
-// again. A custom transport is one of any other type, from Config.Transport. It may block and may
-// keep the packet. So it gets a new buffer for each packet and, unless direct is set, pushPacket
-// lets another goroutine call it.
+// A NetTransport is called directly. It does not block or keep the packet, so the buffer is reused.
+// A custom transport, which is any other type in Config.Transport, may do both. So it gets a new
+// buffer for each packet and, unless direct is set, is called by another goroutine through
+// pushPacket.
 func (s *Sender) sendPacket(p *packetBuffers, d *swim.Datagram, parts [][]byte, direct bool) error {
 	var buf []byte
 	if s.transport.Socket != nil {
@@ -232,7 +239,7 @@ func (s *Sender) sendPacket(p *packetBuffers, d *swim.Datagram, parts [][]byte, 
 		return err
 	}
 	if s.mustSplit(len(buf), len(parts)) {
-		p.buf = buf // to be used again
+		p.buf = buf // keep the buffer for reuse
 		return s.sendHalves(p, d, parts, direct)
 	}
 	s.report.Meter.Report(meter.UDPSent, len(buf)-labelled)
@@ -249,7 +256,7 @@ func (s *Sender) sendPacket(p *packetBuffers, d *swim.Datagram, parts [][]byte, 
 	return s.pushPacket(&outPacket{route: route{d.To, d.Gossip}, buf: buf, seq: d.Seq})
 }
 
-// writeDirectly is writeCustom on a goroutine of the program.
+// writeDirectly calls writeCustom on the caller's goroutine, which it counts as a worker meanwhile.
 func (s *Sender) writeDirectly(buf []byte, to *swim.Endpoint) error {
 	if !s.life.EnterWork() {
 		return reason.ErrShutdown
@@ -262,9 +269,9 @@ func (s *Sender) writeDirectly(buf []byte, to *swim.Endpoint) error {
 	return s.writeCustom(buf, addr, to.Name)
 }
 
-// writeCustom gives a packet to a custom transport, which owns buf from then on, and
-// waits until the transport returns. The caller must have entered the workers, for which
-// Shutdown waits. So no packet is given to the transport after Shutdown has returned.
+// writeCustom gives a packet to a custom transport, which owns buf from then on, and waits until
+// the transport returns. The caller must be counted as a worker of s.life, so that no packet is
+// given to the transport after Shutdown has returned.
 func (s *Sender) writeCustom(buf []byte, addr, name string) error {
 	if s.life.Closing() {
 		return reason.ErrShutdown
@@ -272,7 +279,8 @@ func (s *Sender) writeCustom(buf []byte, addr, name string) error {
 	return s.transport.Custom(buf, addr, name)
 }
 
-// userBroadcasts returns user messages to fill a packet. They belong to the program.
+// userBroadcasts gets user messages from the Delegate to fill a packet. The program still owns
+// their memory.
 func (s *Sender) userBroadcasts(d *swim.Datagram, watch *stopwatch) (msgs [][]byte) {
 	watch.start()
 	s.life.Call("GetBroadcasts", "", watch.began, func() {
@@ -305,17 +313,17 @@ func (w *stopwatch) start() {
 	}
 }
 
-// packetBuffers is memory for making packets, which is used again.
+// packetBuffers is reusable memory for building packets.
 type packetBuffers struct {
 	parts    [][]byte // messages of the packet
-	rest     [][]byte // user messages for which it has no room
+	rest     [][]byte // user messages that do not fit into the packet
 	userMsgs []byte   // all user messages with their type bytes; parts and rest point into it
 	buf      []byte   // the whole packet, unless a custom transport gets it
 	envelope.Buffers
 
-	// The user broadcasts of the last packet; reset keeps these.
+	// These fields describe the user broadcasts of the previous packet. reset does not clear them.
 	underHalfFull bool // they took less than half of the room
-	repeats       bool // all were repeats
+	repeats       bool // this node had already passed them all on
 }
 
 var packetPool = sync.Pool{New: func() any { return new(packetBuffers) }}

@@ -16,18 +16,20 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A comparison is a push/pull that carries only the members in which two tables differ. The
-// protocol decides what the messages contain. This file carries the
-// messages, and adds the user states:
+// A delta sync is a push/pull that carries only the members in which two lists differ, because
+// whole lists cost too much in a large cluster. The protocol decides what the messages contain.
+// This file sends and receives them, and adds the user states:
 //
 //	dialer:     DialDeltaSync → askState → converse
 //	listener:   Answer → serveDeltaSync → answerStep
 //
-// The user states travel with the hello and its answer. If the hello has only a digest of the dialer's state, they
-// travel with the answer and the give, and only if the digests differ. The Delegate gets a state when the
-// comparison is settled. Otherwise whole tables follow, and bring the states again.
+// The user states travel with the first message (wire.SyncHello) and its answer. If the hello has
+// only a digest of the dialer's state, they travel with the answer and with wire.SyncGive, and only
+// if the digests differ. The Delegate gets a state if the delta sync succeeds. Otherwise whole
+// lists follow, and bring the states again.
 
-// DialDeltaSync is dialTables for a swim.Dial with Compare.
+// DialDeltaSync is the dialer's side of a delta sync. It falls back to dialTables if the lists
+// differ too much.
 func (e *Exchanger) DialDeltaSync(d swim.Dial) (notifyUser func(), err error) {
 	var delta core.DeltaSync
 	var digest []byte
@@ -46,8 +48,9 @@ func (e *Exchanger) DialDeltaSync(d swim.Dial) (notifyUser func(), err error) {
 	remote, err := e.askState(e.life.Context(), d.To, hello, func(c *stream.Conn, answer *Remote) error { return e.converse(c, &delta, answer) })
 	endedAfterAnswer := remote != nil && errors.Is(err, io.EOF)
 	if endedAfterAnswer && e.streams.AreCustom() {
-		// The streams of some custom transports end after the first answer. Whole tables need no more.
-		// On a NetTransport the other node has given up, and a whole table would add to its load.
+		// Fall back to whole lists, which need only one answer: some custom transports end a stream
+		// after that. With a NetTransport, EOF means that the other node has given up, and a whole
+		// list would add to its load.
 		delta.Ended = swim.TooDifferent
 		err = nil
 	}
@@ -64,7 +67,9 @@ func (e *Exchanger) DialDeltaSync(d swim.Dial) (notifyUser func(), err error) {
 		e.report.Meter.Report(meter.SyncWhole, 1)
 	}
 	switch {
-	case delta.Ended == swim.TooDifferent, delta.Ended == swim.WholeTable && digest != nil: // v0.7.0 cannot ask for the state
+	// WholeTable is the answer of hashicorp/memberlist. It cannot ask for the user state, so dial
+	// again if the hello had only a digest.
+	case delta.Ended == swim.TooDifferent, delta.Ended == swim.WholeTable && digest != nil:
 		return e.dialTables(d)
 	case delta.Ended == swim.WholeTable:
 		if err := e.ValidateAndMerge(remote); err != nil {
@@ -77,7 +82,8 @@ func (e *Exchanger) DialDeltaSync(d swim.Dial) (notifyUser func(), err error) {
 	return e.inbox.UserState(remote.user, false), nil
 }
 
-// converse is the dialer's side after the hello. first is the answer to the hello.
+// converse runs the dialer's side of a delta sync after the hello. first is the answer to the
+// hello.
 func (e *Exchanger) converse(c *stream.Conn, delta *core.DeltaSync, first *Remote) error {
 	if first.sync == nil {
 		e.driver.Read(func(s *core.Core) { s.Reconciler().AnsweredWithTable(delta, first.count()) })
@@ -114,7 +120,7 @@ func (e *Exchanger) converse(c *stream.Conn, delta *core.DeltaSync, first *Remot
 	}
 }
 
-// serveDeltaSync is the listener's side. For notifyUser see Dial.
+// serveDeltaSync is the listener's side of a delta sync. notifyUser is as in Dial.
 func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser func(), err error) {
 	var delta core.DeltaSync
 	user, in := hello.user, hello
@@ -130,7 +136,7 @@ func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser fu
 		c.NextFrame()
 		kind, err := c.ReadType()
 		if err == io.EOF {
-			return nil, nil // the dialer could not decode the symbols
+			return nil, nil // the dialer has given up: it could not decode the differences
 		}
 		if err == nil {
 			in, err = e.readStep(c, kind)
@@ -148,8 +154,8 @@ func (e *Exchanger) serveDeltaSync(c *stream.Conn, hello *Remote) (notifyUser fu
 	return e.inbox.UserState(user, false), nil
 }
 
-// answerStep answers one message of the dialer, and reports whether another one may follow. It holds a place
-// for push/pulls only during this turn, because silent dialers would otherwise use the places up.
+// answerStep answers one message of the dialer, and reports whether another may follow. It holds a
+// push/pull slot only while it does so, because silent dialers would otherwise use up the slots.
 func (e *Exchanger) answerStep(c *stream.Conn, delta *core.DeltaSync, in *Remote) (goesOn bool, err error) {
 	release, err := c.AcquirePushPullSlot()
 	if err != nil {
@@ -162,13 +168,14 @@ func (e *Exchanger) answerStep(c *stream.Conn, delta *core.DeltaSync, in *Remote
 		return false, err
 	}
 	if hello := in.sync; hello.Kind == wire.SyncHello {
-		carriesState := hello.User && delta.Ended != swim.TooDifferent // or whole tables will bring it
+		// After TooDifferent, the exchange of whole lists will bring the user state.
+		carriesState := hello.User && delta.Ended != swim.TooDifferent
 		hasDigest := len(hello.Digest) > 0
 		if carriesState && (!hasDigest || !bytes.Equal(hello.Digest, e.program.StateDigest())) {
 			out.user = e.program.LocalState(false)
 			sync.User = hasDigest
 		}
-		c.Stream().SetDeadline(time.Now().Add(e.streams.Timeout())) // for all the rest
+		c.Stream().SetDeadline(time.Now().Add(e.streams.Timeout())) // for the rest of the sync
 	}
 	if err := c.Send(e.stepMessage(out, sync)); err != nil {
 		return false, fmt.Errorf("failed to compare tables: %w", err)
@@ -180,7 +187,8 @@ func (e *Exchanger) answerStep(c *stream.Conn, delta *core.DeltaSync, in *Remote
 	return delta.Ended == swim.Unfinished || sync.User, nil
 }
 
-// readStep reads a message after the first two. kind is its type.
+// readStep reads a message of a delta sync, other than the hello and its answer. kind is the type
+// byte, which the caller has read.
 func (e *Exchanger) readStep(c *stream.Conn, kind wire.Type) (*Remote, error) {
 	if kind != wire.TypePushPull {
 		return nil, wire.ErrSync
@@ -192,7 +200,8 @@ func (e *Exchanger) readStep(c *stream.Conn, kind wire.Type) (*Remote, error) {
 	return in, err
 }
 
-// respond gives a message to the protocol, and returns the next one of this side.
+// respond passes a received message of a delta sync to the protocol, and returns this node's next
+// message.
 func (e *Exchanger) respond(delta *core.DeltaSync, in *Remote) (*tableState, *wire.Sync, error) {
 	if kind := in.sync.Kind; in.count() > 0 && kind != wire.SyncGive && kind != wire.SyncLast {
 		return nil, nil, wire.ErrSync
@@ -203,7 +212,7 @@ func (e *Exchanger) respond(delta *core.DeltaSync, in *Remote) (*tableState, *wi
 	e.driver.Step(func(s *core.Core, now time.Time) {
 		step, err = s.Reconciler().Respond(delta, in.sync, in.cluster)
 		s.MarkStale(now, step.Entries)
-		in.partial, in.cluster = true, nil // Respond has decided about the ids
+		in.partial, in.cluster = true, nil // Respond has already handled the cluster ids
 		out = &tableState{records: step.Entries, cluster: step.Cluster}
 		if e.identity != nil {
 			out.versions = s.Credentials(out.records)
@@ -212,7 +221,7 @@ func (e *Exchanger) respond(delta *core.DeltaSync, in *Remote) (*tableState, *wi
 	return out, &step.Sync, err
 }
 
-// stepMessage returns a message of a comparison, or a referral.
+// stepMessage encodes a message of a delta sync, or a referral.
 func (e *Exchanger) stepMessage(s *tableState, sync *wire.Sync) envelope.Message {
 	s.sync = sync.Append(nil)
 	msg := s.message()
@@ -223,6 +232,6 @@ func (e *Exchanger) stepMessage(s *tableState, sync *wire.Sync) envelope.Message
 	return msg
 }
 
-// compressStepsFrom is the size from which a message is compressed, not counting its wire.Sync.
-// Symbols would only get longer.
+// compressStepsFrom is the size from which stepMessage allows compression. The size excludes the
+// wire.Sync, whose coded symbols would only get longer.
 const compressStepsFrom = 1024

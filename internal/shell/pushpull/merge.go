@@ -13,10 +13,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// validate returns an error if the other node's state must not be merged: this node is
-// compatible with no living member in it, or the MergeDelegate refuses it, or it belongs to
-// another cluster. The delegate is asked in joins only, and only joins make one cluster of
-// two.
+// validate returns an error if the other node's state must not be merged: no alive member in it has
+// a compatible protocol version, or it belongs to another cluster. Only a join may merge two
+// clusters. In a join, validate instead checks the other node's identity and asks the
+// MergeDelegate.
 func (e *Exchanger) validate(remote *Remote) (err error) {
 	remote.batches(false, func(states []wire.NodeState) bool {
 		var ok bool
@@ -41,7 +41,8 @@ func (e *Exchanger) validate(remote *Remote) (err error) {
 	return e.program.NotifyMerge(func() []*swim.Node { return e.AsNodes(remote) })
 }
 
-// validateIdentity returns an error if this node would refuse the other node of a join, which comes first in its table.
+// validateIdentity returns an error if this node refuses the identity of the other node of a join,
+// whose record is the first in remote.
 func (e *Exchanger) validateIdentity(remote *Remote) (err error) {
 	if e.identity != nil {
 		remote.batches(false, func(states []wire.NodeState) bool {
@@ -68,9 +69,10 @@ func (e *Exchanger) checkCluster(remote *Remote) error {
 	return reason.ErrOtherCluster
 }
 
-// ReportMerger logs some members of a cluster that becomes one with this node's cluster. It logs
-// nothing if the two tables have a member in common: this node has heard of the others by gossip,
-// or both nodes have joined through v0.7.0, which passes on no cluster id.
+// ReportMerger logs that this node's cluster merges with another, and names some of the other's
+// members. It logs nothing if the two lists have a member in common. That happens if this node has
+// heard of the others by gossip, or if both nodes have joined through hashicorp/memberlist, which
+// passes on no cluster id.
 func (e *Exchanger) ReportMerger(remote *Remote) {
 	members := make(map[string]*swim.Node)
 	for _, n := range e.driver.Running() {
@@ -82,7 +84,7 @@ func (e *Exchanger) ReportMerger(remote *Remote) {
 	}
 	names, apart := "", true
 	remote.batches(false, func(states []wire.NodeState) bool {
-		if names == "" { // one batch has enough names for a line
+		if names == "" { // one batch has enough names for a log line
 			names = (&swim.PeerInfo{States: states}).Names()
 		}
 		apart = !slices.ContainsFunc(states, common)
@@ -93,7 +95,8 @@ func (e *Exchanger) ReportMerger(remote *Remote) {
 	}
 }
 
-// Merge merges the other node's table. When it returns, the events of the merge are in the queue.
+// Merge merges the other node's member list. When it returns, the resulting events have been
+// queued.
 func (e *Exchanger) Merge(remote *Remote) {
 	var origin core.Origin
 	var members int
@@ -117,7 +120,7 @@ func (e *Exchanger) Merge(remote *Remote) {
 	remote.sample = nil // or it would keep the frame in memory until the merge is over
 	asked := e.program.Screens()
 	own := remote.Join || remote.Asked
-	var alive wire.Alive // one for all records, because the call of the program makes it escape
+	var alive wire.Alive // shared by all records, because Admit makes it escape to the heap
 	remote.batches(true, func(states []wire.NodeState) bool {
 		if e.identity != nil {
 			states = e.identity.CheckStates(origin, states, remote.Asked, own)
@@ -149,7 +152,7 @@ func (e *Exchanger) Merge(remote *Remote) {
 	}
 }
 
-// portOf returns the port of a member that announces port. 0 means Config.BindPort.
+// portOf returns port, or Config.BindPort if a member advertises port 0.
 func (e *Exchanger) portOf(port uint16) uint16 {
 	if port == 0 {
 		return e.settings.Port()
@@ -157,14 +160,16 @@ func (e *Exchanger) portOf(port uint16) uint16 {
 	return port
 }
 
-// recordMerge follows the last part of a merge. The first one that leaves this node with another member is its join.
+// recordMerge is called at the end of each merge. The first merge after which this node has another
+// member is its join, which recordMerge stores for HasMerged.
 func (e *Exchanger) recordMerge() {
 	if e.firstMerge.Load() == nil && !driver.Get(e.driver, (*core.Core).Alone) {
 		e.firstMerge.CompareAndSwap(nil, backport.New(e.inbox.Delivered()))
 	}
 }
 
-// HasMerged reports whether the events of this node's join have been delivered.
+// HasMerged reports whether this node has joined a cluster, and the events of that join have been
+// delivered.
 func (e *Exchanger) HasMerged() bool {
 	delivered := e.firstMerge.Load()
 	return delivered != nil && (*delivered)()

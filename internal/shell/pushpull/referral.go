@@ -13,9 +13,12 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A busy seed answers a newcomer with a referral: it names another member, which sends the table.
+// When many nodes join at once, sending the whole member list to each would overload the seed. So a
+// busy seed answers with a referral: it names another member, from which the joining node reads the
+// list.
 
-// referralMessage returns the seed's answer, or false if the newcomer gets the table.
+// referralMessage returns a referral for a joining node, or false if this node must send the member
+// list itself.
 func (e *Exchanger) referralMessage() (envelope.Message, bool) {
 	var step swim.SyncStep
 	e.driver.ReadAt(func(s *core.Core, now time.Time) { step = s.Refer(now) })
@@ -25,10 +28,10 @@ func (e *Exchanger) referralMessage() (envelope.Message, bool) {
 	return e.stepMessage(&tableState{join: true, records: step.Entries, cluster: step.Cluster, user: e.program.LocalState(true)}, &step.Sync), true
 }
 
-// followReferral returns what the seed would have answered: the table of the member that the seed names, with the
-// seed's user state and cluster ids. It returns nil if that fails.
+// followReferral returns what the seed would have answered: the member list of the member that the
+// seed names, with the seed's user state and cluster ids. It returns nil if that fails.
 //
-// User messages wait until the table has arrived, and those beyond HandoffQueueDepth are dropped.
+// User messages wait until the list has arrived, and those beyond HandoffQueueDepth are dropped.
 // After a failure this node joins the seed again, so the seed's delegates are called twice.
 func (e *Exchanger) followReferral(ctx context.Context, answer *Remote) *Remote {
 	referral, err := core.Referral{}, wire.ErrSync

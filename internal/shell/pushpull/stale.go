@@ -7,13 +7,17 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// fromLoneNode reports whether the sender of a request may have no other source of members: it joins, or follows a referral.
+// fromLoneNode reports whether the sender of a request lists no member but itself. Such a node may
+// be joining or following a referral, and then relies on the answer alone.
 func (s *Remote) fromLoneNode() bool { return s.count() <= 1 }
 
-// confirmMembers takes at most 1/confirmShare of TCPTimeout, because the dialer waits for its answer.
+// confirmMembers takes at most 1/confirmShare of TCPTimeout, because the dialer waits for its
+// answer.
 const confirmShare = 4
 
-// confirmMembers precedes the answer to such a node: see core.Core.PingStale.
+// confirmMembers runs before this node sends its member list to a lone node. It pings the members
+// that core.Core.PingStale considers stale, and waits briefly for their acks, so that the lone node
+// does not adopt members that are gone.
 func (e *Exchanger) confirmMembers() {
 	began := time.Now()
 	for delay := time.Millisecond; ; delay *= 2 {

@@ -16,18 +16,21 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The message of a push/pull: tableState is the one that this node sends, Remote the one that it receives.
+// This file encodes and decodes the message of a push/pull: tableState is the one that this node
+// sends, Remote the one that it receives.
 
-// tableState is what this node sends: its table at one moment, and its user state.
+// tableState is what this node sends: a snapshot of its member list, and its user state.
 type tableState struct {
-	records  []swim.Entry
-	versions [][]byte // nil, or for each record its version bytes with the credential; nil for a record without one
+	records []swim.Entry
+	// versions holds each record's version bytes with its credential, or nil for a record without
+	// one. Without an Identity the whole slice is nil.
+	versions [][]byte
 	user     []byte
 	join     bool
-	bare     bool // see wire.PushPullHeader.Bare
+	bare     bool // the other node need not send its user state
 	cluster  swim.ClusterIDs
 	sync     []byte // an encoded wire.Sync, or nil
-	size     int    // of the message in bytes; set by message
+	size     int    // length of the encoded message; set by message
 }
 
 func (s *tableState) message() envelope.Message {
@@ -38,7 +41,7 @@ func (s *tableState) message() envelope.Message {
 	return envelope.Message{Size: s.size, Pieces: s.pieces, Join: s.join}
 }
 
-// state returns record i as it is sent. For room see swim.Entry.Wire.
+// state returns record i as it is sent. The result may point into room.
 func (s *tableState) state(i int, room *swim.Versions) wire.NodeState {
 	state := s.records[i].Wire(room)
 	if s.versions != nil && s.versions[i] != nil {
@@ -74,12 +77,13 @@ func (s *tableState) pieces(yield func([]byte) bool) {
 // pieceSize is the length in bytes that a piece must reach before it is sent.
 const pieceSize = 16 << 10
 
-// trimCredentials leaves out the keys and signatures that the other node does not need. The sender's own
-// credential, in record 0, always stays. request is nil if this node is the dialer.
+// trimCredentials leaves out the keys and signatures that the other node does not need. The
+// sender's own credential, in record 0, always stays. request is nil if this node is the dialer.
 //
 //   - In a join, the dialer sends the credentials of all alive members.
 //   - In other push/pulls, the dialer only marks the members whose keys it has.
-//   - The listener sends the credentials that the dialer lacks, or none if the dialer has no Identity.
+//   - The listener sends the credentials that the dialer lacks, or none if the dialer has no
+//     Identity.
 func (s *tableState) trimCredentials(request *Remote) {
 	has := make(map[string]uint32) // the incarnations of the members whose keys the dialer has
 	dialer := ""
@@ -100,7 +104,9 @@ func (s *tableState) trimCredentials(request *Remote) {
 		e, vsn := s.records[i], s.versions[i]
 		switch {
 		case vsn == nil, e.Node.State == swim.Alive && request == nil && s.join:
-		case e.Node.State == swim.Alive && s.join && e.Node.Name == dialer: // another node may have its name
+		// The joining dialer gets the full credential listed under its own name, because another
+		// node may have taken that name.
+		case e.Node.State == swim.Alive && s.join && e.Node.Name == dialer:
 		case e.Node.State != swim.Alive, len(has) == 0, has[e.Node.Name] == e.Incarnation:
 			s.versions[i] = wire.Credential{}.Into(vsn)
 		case has[e.Node.Name] == 0:
@@ -109,20 +115,20 @@ func (s *tableState) trimCredentials(request *Remote) {
 	}
 }
 
-// Remote is what another node has sent: its table and its user state.
+// Remote is what another node has sent: its member list and its user state.
 type Remote struct {
 	nodes  []encodedStates
 	sample [][]byte // every core.SampleStep-th node state, encoded
 	user   []byte
 	Join   bool
-	Asked  bool           // this node has asked for the state, at the address from
-	from   netip.AddrPort // invalid if the address is no IP address
-	host   netip.Addr     // that sent the state; invalid if the transport does not know it
+	Asked  bool           // this node has dialed, and the state is the answer
+	from   netip.AddrPort // the dialed address; invalid if it is no IP address
+	host   netip.Addr     // the sender's IP address; invalid if unknown
 
-	cluster []byte     // for core.Reconciler.MergeClusterIDs
-	sync    *wire.Sync // of a comparison or a referral, or nil
-	bare    bool       // see wire.PushPullHeader.Bare
-	partial bool       // a comparison has brought the states
+	cluster []byte     // the sender's encoded cluster ids
+	sync    *wire.Sync // set in a delta sync or a referral
+	bare    bool       // the sender does not want this node's user state
+	partial bool       // the states are only the differences from a delta sync
 
 	referrer string // the seed that was dialed, if it has referred this node to the sender
 }
@@ -150,7 +156,7 @@ func ReadState(c *stream.Conn) (_ *Remote, err error) {
 	if len(h.Sync) > 0 {
 		s.sync = new(wire.Sync)
 		if err := s.sync.Decode(h.Sync); err == wire.ErrSyncVersion {
-			s.sync = nil // the other node then gets what v0.7.0 would answer
+			s.sync = nil // unknown version: answer as hashicorp/memberlist would
 		} else if err != nil {
 			return nil, err
 		}
@@ -181,7 +187,7 @@ func readStates(c *stream.Conn, n int, s *Remote) error {
 		if i%core.SampleStep == 0 {
 			s.sample = append(s.sample, b)
 		}
-		// b lies behind the last state, unless c has begun a new buffer.
+		// b directly follows the previous state in memory, unless c has begun a new buffer.
 		if last := len(s.nodes) - 1; last >= 0 && adjoin(s.nodes[last].bytes, b) {
 			run := &s.nodes[last]
 			run.bytes = run.bytes[:len(run.bytes)+len(b)]
@@ -196,19 +202,19 @@ func readStates(c *stream.Conn, n int, s *Remote) error {
 // adjoin reports whether b, which must not be empty, begins in memory where a ends.
 func adjoin(a, b []byte) bool { return cap(a) > len(a) && &a[:len(a)+1][len(a)] == &b[0] }
 
-// batches calls f with up to StateBatch states at a time, until f returns false. f must
-// not keep the slice. If this is the last use of the states, batches frees them as it
-// goes, because the members made of them need memory at the same time.
+// batches calls f with up to StateBatch states at a time, until f returns false. f must not keep
+// the slice. If last is true, this is the last use of the states, and batches frees them as it
+// goes, to make room for the members built from them.
 func (s *Remote) batches(last bool, f func(states []wire.NodeState) bool) {
 	room := batchPool.Get().(*[StateBatch]wire.NodeState)
 	defer batchPool.Put(room)
-	defer clear(room[:min(s.count(), StateBatch)]) // or the pool would keep the frame
+	defer clear(room[:min(s.count(), StateBatch)]) // or the pool would keep the frame in memory
 	for i, e := range s.nodes {
 		for rest := e.bytes; e.n > 0; {
 			batch := room[:0]
 			for ; e.n > 0 && len(batch) < StateBatch; e.n-- {
 				batch = batch[:len(batch)+1]
-				rest, _ = batch[len(batch)-1].Decode(rest) // cannot fail: see readStates
+				rest, _ = batch[len(batch)-1].Decode(rest) // readStates has checked it
 			}
 			if !f(batch) {
 				return
@@ -220,13 +226,13 @@ func (s *Remote) batches(last bool, f func(states []wire.NodeState) bool) {
 	}
 }
 
-// StateBatch is how many node states are handled in one step. Such a step holds the driver's lock for
-// a fraction of a millisecond, and its memory does not grow with the table.
+// StateBatch is how many node states are handled in one step. Such a step holds the driver's lock
+// for a fraction of a millisecond, and its memory does not grow with the table.
 const StateBatch = 256
 
 var batchPool = sync.Pool{New: func() any { return new([StateBatch]wire.NodeState) }}
 
-// UserState returns the user state that has come with the table.
+// UserState returns the user state that has come with the member list.
 func (s *Remote) UserState() []byte { return s.user }
 
 func (s *Remote) count() (n int) {
@@ -236,7 +242,7 @@ func (s *Remote) count() (n int) {
 	return n
 }
 
-// AsNodes returns the members in a table.
+// AsNodes returns the members in remote as newly allocated nodes.
 func (e *Exchanger) AsNodes(remote *Remote) (nodes []*swim.Node) {
 	remote.batches(false, func(states []wire.NodeState) bool {
 		for i := range states {

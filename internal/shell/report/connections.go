@@ -8,15 +8,17 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// staleAfter ends a finding that nothing has repeated or disproved, as without push/pulls.
+// staleAfter is how long a finding lasts if nothing confirms or disproves it, for example because
+// push/pulls are off.
 const staleAfter = 10 * time.Minute
 
-// Connections is what a node has seen of its streams, for its list of problems.
+// Connections records the evidence that TCP is blocked or push/pulls fail, for the node's list of
+// problems.
 type Connections struct {
-	mu                      sync.Mutex // leaf
+	mu                      sync.Mutex // leaf lock
 	reached                 time.Time
 	inbound, outbound, sync finding
-	failedSync              string // the partner of the last push/pull, if that has failed
+	failedSync              string // peer of the last push/pull, if it failed
 	overTLS                 bool
 }
 
@@ -38,15 +40,15 @@ func (c *Connections) set(f *finding, text string) {
 	*f = finding{text, time.Now()}
 }
 
-// UseTLS says that all traffic needs certificates. After a bad renewal new connections fail, while
-// the open ones still carry packets.
+// UseTLS records that the transport uses TLS. If only new connections fail, the likely cause is
+// then a bad certificate renewal: the open connections still carry packets.
 func (c *Connections) UseTLS() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.overTLS = true
 }
 
-// Reached says that a request has arrived over a stream.
+// Reached records that a request has arrived over a stream.
 func (c *Connections) Reached() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -54,7 +56,8 @@ func (c *Connections) Reached() {
 	c.inbound = finding{}
 }
 
-// ReachedWithin tells blocked UDP from a wrong address. Only in the first case do the members' pings arrive over streams.
+// ReachedWithin reports whether a request has arrived over a stream within d. This distinguishes
+// blocked UDP, where TCP pings still arrive, from a wrong advertised address.
 func (c *Connections) ReachedWithin(d time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,15 +68,18 @@ func (c *Connections) notReachedBy(member string) {
 	c.set(&c.inbound, human.Name(member)+" cannot open a TCP connection to it")
 }
 
-// Opened says that this node has opened a stream.
+// Opened records that this node has opened a stream.
 func (c *Connections) Opened() { c.set(&c.outbound, "") }
 
-// CannotOpen says that streams to this member and to others have failed.
+// CannotOpen records that this node could not open a stream to member, or to any other that it
+// tried.
 func (c *Connections) CannotOpen(member string) {
 	c.set(&c.outbound, "it cannot open TCP connections to "+human.Name(member)+" or any other member")
 }
 
-// Synced takes the result of a push/pull. Failures with one member may be its fault, unless it is the only other one.
+// Synced records the result of a push/pull with member. Repeated failures become a finding only if
+// they involve different members, because a single member may be at fault itself. If only is true,
+// there is no other peer, so failures with this one are enough.
 func (c *Connections) Synced(member string, only bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,7 +93,7 @@ func (c *Connections) Synced(member string, only bool, err error) {
 	c.failedSync = member
 }
 
-// Forget drops the findings, because a fault of the whole network explains them.
+// Forget drops the findings. It is called when a fault of the whole network explains them.
 func (c *Connections) Forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +103,8 @@ func (c *Connections) Forget() {
 	c.failedSync = ""
 }
 
-// Findings says why TCP seems blocked, and why push/pulls fail. Each may be empty.
+// Findings returns texts that say why TCP seems blocked, and why push/pulls fail. Each may be
+// empty.
 func (c *Connections) Findings() (blocked, syncs string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,10 +15,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A packet, record or stream that this node drops is counted under a reason, and logged with advice.
-// internal/reason lists the reasons.
+// A packet, record or stream that this node drops is counted under a reason, and logged with
+// advice. internal/reason lists the reasons.
 
-// Drop reports a packet, or a message in one.
+// Drop counts and logs a dropped packet, or a dropped message within one.
 func (r *Reporter) Drop(from swim.Endpoint, why reason.Reason, err error) {
 	r.Meter.ReportDropped(why)
 	advice := why.Advice()
@@ -28,17 +28,18 @@ func (r *Reporter) Drop(from swim.Endpoint, why reason.Reason, err error) {
 	r.Log.Write(logs.Dropped, from, why, err, advice)
 }
 
-// Refused reports the record of a member.
+// Refused counts and logs that this node has refused the record of the named member.
 func (r *Reporter) Refused(why reason.Reason, name string, err error) {
 	r.Meter.ReportDropped(why)
 	r.Log.Write(logs.Refused, name, err, why)
-	if _, ok := err.(reason.IdentityError); ok && why != reason.Signature { // a wrong signature says nothing about the member
+	// Status does not blame the member for a wrong signature, because anyone can forge one.
+	if _, ok := err.(reason.IdentityError); ok && why != reason.Signature {
 		r.refused.Store(backport.New(name))
 		r.refusedAt.Store(time.Now().UnixNano())
 	}
 }
 
-// StreamFailed reports a stream that another node has opened.
+// StreamFailed counts and logs the failure of a stream that another node has opened.
 func (r *Reporter) StreamFailed(conn net.Conn, err error) {
 	if r.life.Closing() {
 		return
@@ -51,7 +52,9 @@ func (r *Reporter) StreamFailed(conn net.Conn, err error) {
 // Explain returns the text of an error and what to do about it, for a log line that has both.
 func (r *Reporter) Explain(err error) (text, advice string) {
 	for _, why := range reason.All() {
-		if errors.Is(err, reason.IdentityError(why)) { // it ends with its advice, for the caller of Join and for the other node
+		// The text of an identity error already ends with its advice, because the caller of Join
+		// and the other node see only the error.
+		if errors.Is(err, reason.IdentityError(why)) {
 			return strings.TrimSuffix(err.Error(), ". "+why.Advice()), why.Advice()
 		}
 	}
@@ -77,7 +80,7 @@ func (r *Reporter) ReasonOf(err error) reason.Reason {
 		return reason.NotEncrypted
 	case errors.Is(err, reason.ErrEncryptionNotConfigured):
 		return reason.Encrypted
-	case errors.Is(err, seal.ErrVersion): // a packet in plaintext usually looks like this
+	case errors.Is(err, seal.ErrVersion): // an unencrypted packet usually gives this error
 		return reason.SealVersion
 	case errors.Is(err, reason.ErrSealPolicy):
 		return reason.OldSealing

@@ -8,7 +8,8 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
-// Problems logs the problems that have begun or ended since the last call, and sets the gauges. Calls must not overlap.
+// Problems logs the problems that have begun or ended since the last call, and sets the gauges.
+// Calls must not overlap.
 func (r *Reporter) Problems(current []problem.Sign) {
 	for _, p := range r.problems {
 		if !problem.Has(current, p.Kind) {

@@ -1,5 +1,5 @@
-// Package report turns what happens in a node into log lines, metrics and the warnings of its Status: the traces
-// of the protocol, and the packets, records and streams that the node drops.
+// Package report turns a node's protocol traces, and the packets, records and streams that it
+// drops, into log lines, metrics and the warnings in Status.
 package report
 
 import (
@@ -13,35 +13,36 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/life"
 )
 
-// Settings are read at each use.
+// Settings are functions that read the current configuration. The Reporter calls them at each use.
 type Settings struct {
-	Address          func() string // that this node advertises
+	Address          func() string // returns this node's advertised address
 	PushPullInterval func() time.Duration
 	IsVersionError   func(error) bool // recognizes memberlist.VersionError
 }
 
-// Reporter has the log and the metrics of one node, and remembers what its Status warns of.
+// Reporter holds the logger and the metrics of one node, and the state behind the warnings in
+// Status.
 type Reporter struct {
 	Log         *logs.Logger
 	Meter       *meter.Meter
 	Connections Connections
 	Seeds       Seeds
 
-	// LastFailed says that the member that went last has failed, and not left.
+	// LastFailed is true if the member that was removed last has failed, and false if it has left.
 	LastFailed atomic.Bool
 
 	settings Settings
 	life     *life.Life
 	created  time.Time
-	problems []problem.Sign // at the last call of Problems
+	problems []problem.Sign // the problems at the last call of Problems
 
 	joined    atomic.Bool
-	joinError atomic.Pointer[error]  // see Status.JoinError
+	joinError atomic.Pointer[error]  // the value of Status.JoinError
 	refused   atomic.Pointer[string] // the member whose identity was refused last
 
-	// In Unix nanoseconds.
+	// Times in Unix nanoseconds.
 	refusedAt atomic.Int64
-	refutedAt atomic.Int64 // when this node last refuted an accusation
+	refutedAt atomic.Int64 // when this node last refuted a suspect or dead message
 }
 
 // New returns the Reporter of a node that starts now.
@@ -49,10 +50,12 @@ func New(settings Settings, log *logs.Logger, meter *meter.Meter, l *life.Life) 
 	return &Reporter{Log: log, Meter: meter, settings: settings, life: l, created: time.Now()}
 }
 
-// RecentlySuspected reports whether this node has lately refuted an accusation.
+// RecentlySuspected reports whether this node has refuted a suspect or dead message within the last
+// four push/pull intervals.
 func (r *Reporter) RecentlySuspected() bool { return r.recently(&r.refutedAt, time.Now()) }
 
-// RefusedIdentity returns the member whose identity was refused last, if that was lately.
+// RefusedIdentity returns the member whose identity was refused last, if that happened within the
+// last four push/pull intervals.
 func (r *Reporter) RefusedIdentity() (name string, ok bool) {
 	if name := r.refused.Load(); name != nil && r.recently(&r.refusedAt, time.Now()) {
 		return *name, true
@@ -60,10 +63,10 @@ func (r *Reporter) RefusedIdentity() (name string, ok bool) {
 	return "", false
 }
 
-// JoinFailed keeps why this node is still alone.
+// JoinFailed stores the reason why this node is still alone.
 func (r *Reporter) JoinFailed(err error) { r.joinError.Store(&err) }
 
-// Joined forgets the error of JoinFailed.
+// Joined records that this node has another member, and clears the error that JoinFailed stored.
 func (r *Reporter) Joined() {
 	r.joinError.Store(nil)
 	r.joined.Store(true)
@@ -72,7 +75,7 @@ func (r *Reporter) Joined() {
 // HasJoined reports whether this node has ever had another member.
 func (r *Reporter) HasJoined() bool { return r.joined.Load() }
 
-// JoinError returns the error of JoinFailed, or nil.
+// JoinError returns the error that JoinFailed stored, or nil.
 func (r *Reporter) JoinError() error {
 	if err := r.joinError.Load(); err != nil {
 		return *err
@@ -80,7 +83,7 @@ func (r *Reporter) JoinError() error {
 	return nil
 }
 
-// recently reports whether at, in Unix nanoseconds, is less than four push/pulls ago.
+// recently reports whether at, in Unix nanoseconds, is less than four push/pull intervals ago.
 func (r *Reporter) recently(at *atomic.Int64, now time.Time) bool {
 	return now.UnixNano()-at.Load() < int64(4*r.settings.PushPullInterval())
 }
@@ -89,13 +92,15 @@ func (r *Reporter) recently(at *atomic.Int64, now time.Time) bool {
 // nonces (NIST SP 800-38D, section 8.3).
 const wornAfter = 1 << 31
 
-// Keys reports what each key has encrypted since the last call. It warns if the primary key wears out.
+// Keys reports how many messages each key has encrypted since the last call. It logs a warning if
+// the cluster has encrypted more than wornAfter messages with the primary key.
 func (r *Reporter) Keys(ring *seal.Ring, members int, policy seal.Policy) {
 	for i, key := range ring.Keys() {
 		if n := key.TakeUnreported(); n > 0 {
 			r.Meter.ReportSealed(key.ID, n)
 		}
-		// The total is an estimate: each member uses the key about as much as this node.
+		// Estimate the cluster's total for encryption versions 0 and 1, assuming that each member
+		// uses the key as much as this node.
 		if total := key.Usage().SealedOld * uint64(members); i == 0 && total > wornAfter && policy != seal.Required {
 			r.Log.Write(logs.KeyWorn, total, seal.KeyID(key.ID))
 		}

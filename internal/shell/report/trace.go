@@ -13,13 +13,14 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Table is what two of the traces need to know of the protocol.
+// Table is the protocol state that Trace reads for TraceHealth and TraceStreamSaved.
 type Table interface {
 	Health() int
 	CutOffBySealing() []string
 }
 
-// Trace writes the log lines and metrics of a trace event. began is when its step began.
+// Trace writes the log lines and metrics of a trace event. began is the start of the step that
+// emitted it.
 func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 	switch e.Kind {
 	case swim.TraceProbeStart:
@@ -121,8 +122,8 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 	}
 }
 
-// reportHealth sets the gauge to the present score. Steps report in any order, so the gauge is set
-// again if the score has changed meanwhile.
+// reportHealth sets the gauge to the current health score. Concurrent steps report in any order, so
+// it repeats if the score has changed meanwhile.
 func (r *Reporter) reportHealth(t Table) {
 	for score := -1; score != t.Health(); {
 		score = t.Health()
@@ -130,19 +131,21 @@ func (r *Reporter) reportHealth(t Table) {
 	}
 }
 
-// oldState is a number in lines, as hashicorp/memberlist writes it, and a word in records.
+// oldState is a member state that appears as a number in text logs, as in hashicorp/memberlist, and
+// as a word in structured logs.
 type oldState int
 
 func (s oldState) String() string       { return strconv.Itoa(int(s)) }
 func (s oldState) LogValue() slog.Value { return slog.StringValue(swim.State(s).String()) }
 
-// reportLostPackets logs that a member has answered over a stream, but not a packet. Either
-// UDP is blocked, or acks go to a wrong address: the one that this node advertises. In the
-// second case other members accuse this node, and it hears of that in push/pulls. A node with
-// SealRequired may also have refused the packet.
+// reportLostPackets logs the likely reason why a member has answered a TCP ping but no UDP ping:
+//   - This node has SealRequired, and has refused the member's ack.
+//   - This node advertises a wrong address, so acks go elsewhere. Other members then suspect it,
+//     which it learns in push/pulls.
+//   - UDP is blocked.
 func (r *Reporter) reportLostPackets(member string, now time.Time, t Table) {
 	if r.Log.Problems().LosesPackets() {
-		return // the cause is known, and is none of these
+		return // the cause is already known: this node loses packets
 	}
 	if slices.Contains(t.CutOffBySealing(), member) {
 		r.Log.Write(logs.OldSealingMember, member)
@@ -153,7 +156,8 @@ func (r *Reporter) reportLostPackets(member string, now time.Time, t Table) {
 	}
 }
 
-// timeToLearnOfSuspicion returns how long a new node needs until a push/pull has told it of accusations.
+// timeToLearnOfSuspicion returns how long a new node may take to learn from a push/pull that it is
+// suspected.
 func timeToLearnOfSuspicion(pushPullInterval time.Duration) time.Duration {
 	const halfIntervals = 3
 	return halfIntervals * pushPullInterval / 2

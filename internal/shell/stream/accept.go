@@ -16,11 +16,12 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// PushPull answers a push/pull, whose type has been read. notifyUser gives the user state to the Delegate, or is nil.
+// PushPull answers a push/pull, after its type byte has been read. notifyUser gives the user state
+// to the Delegate, or is nil.
 type PushPull func(c *Conn) (notifyUser func(), err error)
 
-// Serve serves the streams that others open. Create starts it. It ends when Shutdown
-// has closed the transport; Shutdown waits for it as a loop.
+// Serve serves the streams that other nodes open. Create starts it with life.Life.Loop. It ends
+// when Shutdown has closed the transport.
 func (s *Streams) Serve(streams <-chan net.Conn, answer PushPull) {
 	for {
 		select {
@@ -59,10 +60,9 @@ func (s *Streams) admitStream(conn net.Conn, answer PushPull) {
 	conn.Close()
 }
 
-// serveStream answers one stream. It ends at the stream's deadline at the latest, or when
-// Shutdown closes the stream. Shutdown waits for it as a loop. Before it gives a message
-// or a user state to the Delegate, it moves from the loops to the workers, so that the
-// Delegate can call Shutdown.
+// serveStream answers one stream. It ends at the stream's deadline at the latest, or when Shutdown
+// closes the stream. It does not call the Delegate itself: LoopThenWork runs notifyUser as a
+// worker, so that the Delegate can call Shutdown.
 func (s *Streams) serveStream(conn net.Conn, source netip.Addr, answer PushPull) (notifyUser func()) {
 	notifyUser = s.serveRequest(conn, answer)
 	s.limits.bySource.leave(source)
@@ -70,8 +70,9 @@ func (s *Streams) serveStream(conn net.Conn, source netip.Addr, answer PushPull)
 	return notifyUser
 }
 
-// serveRequest answers the request of the other end, and closes the stream unless it is a wire.
-// notifyUser gives the received message or user state to the Delegate. It is nil if there is none.
+// serveRequest answers the request of the other end, and closes the stream unless it becomes a
+// crash-detection connection. notifyUser gives the received message or user state to the Delegate.
+// It is nil if there is none.
 func (s *Streams) serveRequest(conn net.Conn, answer PushPull) (notifyUser func()) {
 	kept := false
 	defer func() {
@@ -94,7 +95,7 @@ func (s *Streams) serveRequest(conn net.Conn, answer PushPull) (notifyUser func(
 	switch {
 	case errors.Is(err, reason.ErrOtherProtocol):
 		s.report.StreamFailed(conn, err)
-		if own == "" || skip { // a node with a label answers nobody who lacks it
+		if own == "" || skip { // a node with a label never answers a peer without it
 			c.AnswerError(fmt.Errorf("%w: %w", reason.ErrMalformed, err))
 		}
 		return nil
@@ -155,7 +156,8 @@ func (s *Streams) answerPing(c *Conn) error {
 	return nil
 }
 
-// takeUserMessage receives a user message that another member sent with SendReliable, or the message of a layer.
+// takeUserMessage receives a user message that another member sent with SendReliable, or the
+// message of a layer.
 func (s *Streams) takeUserMessage(c *Conn, kind wire.Type) (notifyUser func(), err error) {
 	var h wire.UserHeader
 	if err := c.Decode(h.Decode); err != nil {
@@ -178,9 +180,9 @@ func (s *Streams) takeUserMessage(c *Conn, kind wire.Type) (notifyUser func(), e
 	return s.inbox.UserMessage(msg), nil
 }
 
-// AnswerError tells the other end why its request failed. The other end may still be
-// sending, and closing a stream with unread bytes would destroy the answer on its way. So
-// AnswerError reads these bytes first.
+// AnswerError tells the other end why its request failed. The other end may still be sending, and
+// closing a stream with unread bytes could discard the answer in transit. So AnswerError also reads
+// and drops these bytes.
 func (c *Conn) AnswerError(cause error) {
 	conn := c.conn
 	drained := make(chan struct{})
@@ -205,8 +207,9 @@ func drain(conn net.Conn, drained chan<- struct{}) {
 	io.Copy(io.Discard, io.LimitReader(conn, maxFrame))
 }
 
-// AcquirePushPullSlot takes a place for a request that has arrived, or answers that there is none. Streams on
-// which nothing arrives must not use up the places.
+// AcquirePushPullSlot takes one of the maxPushPulls slots, or sends an error to the other end if
+// none is free. Call it only after the request has arrived, so that silent streams cannot use up
+// the slots.
 func (c *Conn) AcquirePushPullSlot() (release func(), err error) {
 	slot := c.streams.limits.pushPulls.TryTake(c.conn, sourceOf(c.conn))
 	if slot == nil {

@@ -29,46 +29,47 @@ const (
 	// frame arrives. Members send less than 2 KiB.
 	maxStruct = 64 << 10
 
-	// maxTried bounds the bytes that are decoded for one struct, because decoding begins
-	// again after each read. A struct of 2 KiB that arrives byte by byte needs half of it.
+	// maxTried bounds the total bytes decoded for one struct, because decoding restarts after each
+	// read. A struct of 2 KiB that arrives byte by byte needs half of the limit.
 	maxTried = 4 << 20
 
 	// Encrypted push/pulls of more than warnFrame bytes, 60 % of the limit, are logged.
 	warnFrame = wire.MaxUserState / 10 * 6
 
-	// readChunk is the least room in bytes for a read. Most frames are short, so the first reads have less, from firstChunk on.
+	// readChunk is the minimum free buffer space for a read, in bytes. Most frames are short, so
+	// the minimum starts at firstChunk and grows to readChunk.
 	readChunk  = 4 << 10
 	firstChunk = 256
 )
 
-// Conn is a stream, which it reads and writes one frame at a time. It reads only what the caller needs.
-// Its memory grows with the bytes that have arrived, not with the length that the frame announces.
+// Conn reads and writes a stream one frame at a time. It reads only what the caller needs. Its
+// memory grows with the bytes that have arrived, not with the length that the frame announces.
 //
 //	reading:   readLabel → ReadType (decrypt, decompress) → Take, Decode
 //	writing:   Send
 type Conn struct {
 	streams *Streams
 	conn    net.Conn
-	buf     []byte            // received or decrypted, and not taken yet; never overwritten
-	held    int               // bytes of the allocation that buf is a part of
-	read    int               // bytes received in all
-	all     bool              // buf holds the whole rest of the frame, which was encrypted or compressed
+	buf     []byte            // received or decrypted, not yet taken; never overwritten
+	held    int               // size of the allocation that buf points into
+	read    int               // bytes received for the current frame
+	all     bool              // buf holds all the rest of a decrypted or decompressed frame
 	own     bool              // this node opened the stream
-	sealed  uint32            // bytes of the last encrypted frame
-	slot    *streamlimit.Slot // for a large frame, or nil
+	sealed  uint32            // length of the last encrypted frame
+	slot    *streamlimit.Slot // the slot for a large frame, or nil
 	frames  envelope.Frames
-	behind  []byte // in version 2: the bytes that were read beyond the last frame
+	behind  []byte // bytes read beyond the last frame, in encryption version 2
 
-	// limit is how many bytes c may receive without a place. Zero means largeFrame.
+	// limit is how many bytes c may receive without a slot for large frames. Zero means largeFrame.
 	limit int
 }
 
-// NewConn returns the Conn for a stream. own says that this node has opened it.
+// NewConn returns the Conn for a stream. own is true if this node has opened the stream.
 func (s *Streams) NewConn(conn net.Conn, own bool) *Conn {
 	return &Conn{streams: s, conn: conn, own: own, frames: s.codec.Frames(own)}
 }
 
-// Stream returns the stream, for its deadline, its addresses and to close it.
+// Stream returns the underlying connection. Use it only for deadlines, addresses and Close.
 func (c *Conn) Stream() net.Conn { return c.conn }
 
 // readLabel takes the label header and returns the label, which is empty if there is no
@@ -114,8 +115,9 @@ func (c *Conn) ReadType() (wire.Type, error) {
 	return kind, nil
 }
 
-// NextFrame drops the present frame, so that ReadType reads the next one. The two sides take turns, so no bytes of
-// the next frame are buffered. The exception is the handshake of version 2: see Conn.behind.
+// NextFrame drops the current frame, so that ReadType reads the next one. The two sides send
+// alternately, so normally no bytes of the next frame are buffered yet. After the handshake of
+// encryption version 2 some may be, in c.behind.
 func (c *Conn) NextFrame() {
 	c.buf = c.behind
 	c.read = len(c.buf)
@@ -220,21 +222,21 @@ func (c *Conn) readCompressed() (*wire.Compressed, error) {
 	return packed, c.Decode(packed.Decode)
 }
 
-// canonicalCompressed is how members begin a compressed message: a map of two fields,
-// which are Algo, 0 or 1, and Buf.
+// canonicalCompressed is the msgpack prefix with which members begin a compressed message: a map of
+// the two fields Algo (0 or 1) and Buf.
 const canonicalCompressed = "\x82\xa4Algo\x00\xa3Buf"
 
 // compressedLen returns the length of the compressed message that b begins with. It
 // returns false if b begins differently from what members send, or is too short to tell.
 func compressedLen(b []byte) (int, bool) {
 	const at = len(canonicalCompressed)
-	const algo = len("\x82\xa4Algo") // index of the algorithm, which may be any
+	const algo = len("\x82\xa4Algo") // index of the algorithm byte, which is not compared
 	if len(b) <= at || string(b[:algo]) != canonicalCompressed[:algo] || string(b[algo+1:at]) != canonicalCompressed[algo+1:] {
 		return 0, false
 	}
 	h := b[at:]
 	switch {
-	case h[0]&0xe0 == 0xa0: // up to 31 bytes
+	case h[0]&0xe0 == 0xa0: // a msgpack string of up to 31 bytes
 		return at + 1 + int(h[0]&0x1f), true
 	case h[0] == 0xda && len(h) >= 3:
 		return at + 3 + int(binary.BigEndian.Uint16(h[1:])), true
@@ -257,8 +259,8 @@ func (c *Conn) Take(n int) ([]byte, error) {
 	return b, nil
 }
 
-// TakeToKeep is Take for bytes that outlive the frame. It copies them so that the frame can be
-// freed, unless they are nearly all of its memory.
+// TakeToKeep is like Take, for bytes that outlive the frame. It copies them so that the frame can
+// be freed, unless they make up nearly all of the frame's memory.
 func (c *Conn) TakeToKeep(n int) ([]byte, error) {
 	b, err := c.Take(n)
 	if others := c.held - n; others > n/8 {
@@ -273,8 +275,8 @@ func (c *Conn) Decode(decode func(b []byte) (rest []byte, err error)) error {
 	return err
 }
 
-// cut decodes a struct as Decode does, and returns its encoded bytes. If the next struct
-// lies right behind these in memory, the caller may extend the slice over both.
+// cut decodes a struct as Decode does, and returns its encoded bytes. If the next struct directly
+// follows these in memory, the caller may extend the slice over both.
 func (c *Conn) cut(decode func(b []byte) (rest []byte, err error)) ([]byte, error) {
 	for tried := 0; ; {
 		rest, err := decode(c.buf)
@@ -299,8 +301,8 @@ func (c *Conn) cut(decode func(b []byte) (rest []byte, err error)) ([]byte, erro
 	}
 }
 
-// CutState is cut for a node state. It does not allocate if the state is in the buffer
-// already, as most are.
+// CutState returns the encoded bytes of the next node state. Unlike cut, it does not allocate if
+// the state is already buffered, as most are.
 func (c *Conn) CutState() ([]byte, error) {
 	var state wire.NodeState
 	if rest, err := state.Decode(c.buf); err == nil {
@@ -351,8 +353,8 @@ func (c *Conn) more(want int) error {
 	return err
 }
 
-// makeRoom grows c.buf if it has too little room for a read. The sizes double so that the last one
-// fits want, and none is much more than twice the bytes that have arrived.
+// makeRoom grows c.buf if it has too little room for a read. The capacity doubles until it reaches
+// want, and is never much more than twice the bytes that have arrived.
 func (c *Conn) makeRoom(want int) {
 	chunk := min(max(4*c.read, firstChunk), readChunk)
 	if cap(c.buf)-len(c.buf) >= chunk {
@@ -373,7 +375,8 @@ func (c *Conn) makeRoom(want int) {
 	c.held = cap(c.buf)
 }
 
-// slots returns the places for large frames on streams like this one.
+// slots returns the pool of slots for large frames. Inbound and outbound streams have separate
+// pools.
 func (c *Conn) slots() *streamlimit.Slots {
 	if c.own {
 		return &c.streams.limits.ownLarge
@@ -381,7 +384,7 @@ func (c *Conn) slots() *streamlimit.Slots {
 	return &c.streams.limits.large
 }
 
-// AcquireSlot waits for a place, unless c has one.
+// AcquireSlot waits for a slot for a large frame, unless c already has one.
 func (c *Conn) AcquireSlot() error {
 	if c.slot != nil {
 		return nil
@@ -397,7 +400,7 @@ func (c *Conn) AcquireSlot() error {
 	}
 }
 
-// Release gives back the place. The bytes of the frame may still be used.
+// Release frees the slot for a large frame, if c has one. The bytes of the frame stay valid.
 func (c *Conn) Release() {
 	if c.slot != nil {
 		c.slots().Leave(c.slot)
@@ -405,8 +408,9 @@ func (c *Conn) Release() {
 	}
 }
 
-// Send writes a message to the stream, as one frame. It refuses the table of a join once Shutdown
-// has begun, because LocalState is no longer called then, and the user state may be missing.
+// Send writes a message to the stream, as one frame. It refuses the member list of a join once
+// Shutdown has begun, because LocalState is no longer called then, and the user state may be
+// missing.
 func (c *Conn) Send(msg envelope.Message) error {
 	if msg.Join && c.streams.life.Closing() {
 		return reason.ErrShutdown
@@ -426,6 +430,6 @@ func (c *Conn) Send(msg envelope.Message) error {
 
 var (
 	errBusy        = fmt.Errorf("%w: too many large exchanges in progress", reason.ErrTimeout)
-	errFrameShort  = reason.AsMalformed(wire.ErrShort)       // its message ends early
+	errFrameShort  = reason.AsMalformed(wire.ErrShort)       // the message in the frame ends early
 	errFrameCutOff = reason.AsMalformed(io.ErrUnexpectedEOF) // the stream ends early
 )

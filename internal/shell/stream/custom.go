@@ -12,7 +12,8 @@ import (
 // closingOnce returns a stream that passes on only the first Close. Several goroutines may close a
 // stream, and that of a custom transport may panic at the second call.
 func closingOnce(conn net.Conn) net.Conn {
-	if _, ok := conn.(*net.TCPConn); ok { // wires set socket options, and need this type
+	// A TCP connection needs no wrapper, and crash detection needs its type to set socket options.
+	if _, ok := conn.(*net.TCPConn); ok {
 		return conn
 	}
 	return &onceConn{Conn: conn}
@@ -31,7 +32,7 @@ func (c *onceConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite keeps the method of the stream within reach of Conn.AnswerError.
+// CloseWrite forwards to the wrapped stream, so that Conn.AnswerError can still half-close it.
 func (c *onceConn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -39,11 +40,12 @@ func (c *onceConn) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// maxEmptyReads is how many reads in a row may return neither bytes nor an error, as in package bufio.
+// maxEmptyReads is how many reads in a row may return neither bytes nor an error, as in package
+// bufio.
 const maxEmptyReads = 100
 
-// readSome returns bytes or an error. A Read may return neither: adapters for websockets do that at
-// the end of each message.
+// readSome reads until it has at least one byte or an error. A single Read may return neither:
+// adapters for websockets do that at the end of each message.
 func readSome(conn net.Conn, b []byte) (int, error) {
 	for range maxEmptyReads {
 		if n, err := conn.Read(b); n > 0 || err != nil {

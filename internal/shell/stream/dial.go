@@ -16,12 +16,13 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Connect opens a stream for a request of that type. The caller must release the Conn and close its stream.
+// Connect opens a stream for a request of the given type. The caller must release the Conn and
+// close its stream.
 func (s *Streams) Connect(ctx context.Context, to swim.Endpoint, sealing swim.Sealing, request wire.Type, timeout time.Duration) (*Conn, error) {
 	return s.connect(ctx, to, sealing, request, 0, timeout)
 }
 
-// connect is Connect with the mark of Transport.Dial.
+// connect is like Connect, and passes mark to Transport.Dial.
 func (s *Streams) connect(ctx context.Context, to swim.Endpoint, sealing swim.Sealing, request wire.Type, mark int, timeout time.Duration) (*Conn, error) {
 	conn, err := s.dial(ctx, to, request, mark, timeout)
 	if err != nil {
@@ -32,7 +33,9 @@ func (s *Streams) connect(ctx context.Context, to swim.Endpoint, sealing swim.Se
 		return c, nil
 	}
 	name := ""
-	if request != wire.TypePushPull { // any member may answer a push/pull, and programs give Join names such as "*"
+	// A push/pull names no recipient, because any member may answer it, and programs pass names
+	// such as "*" to Join.
+	if request != wire.TypePushPull {
 		name = to.Name
 	}
 	c.frames.Chain(name)
@@ -46,7 +49,9 @@ func (s *Streams) connect(ctx context.Context, to swim.Endpoint, sealing swim.Se
 	c.Release()
 	conn.Close()
 	if errors.Is(err, reason.ErrSealPolicy) && s.driver.Policy() != seal.Required {
-		return s.connect(ctx, to, swim.SealOld, request, mark, timeout) // v0.7.0 has taken the member's place
+		// Fall back to the old encryption format: the member may have restarted with
+		// hashicorp/memberlist, which cannot read version 2.
+		return s.connect(ctx, to, swim.SealOld, request, mark, timeout)
 	}
 	return nil, err
 }
@@ -64,7 +69,7 @@ func (s *Streams) SendUser(ctx context.Context, to swim.Endpoint, msg []byte) er
 	return s.sendPayload(ctx, to, s.driver.SealingFor(to), wire.TypeUser, s.settings.Timeout(), msg)
 }
 
-// SendLayer is SendUser for the payload of a wire.TypeLayer. ctx must end with Shutdown.
+// SendLayer is like SendUser, for the body of a wire.TypeLayer message. ctx must end at Shutdown.
 func (s *Streams) SendLayer(ctx context.Context, to swim.Endpoint, sealing swim.Sealing, dialTimeout time.Duration, body []byte) error {
 	return s.sendPayload(ctx, to, sealing, wire.TypeLayer, dialTimeout, body)
 }
@@ -111,7 +116,8 @@ func (s *Streams) dial(ctx context.Context, to swim.Endpoint, request wire.Type,
 	conn := closingOnce(r.conn)
 	conn.SetDeadline(time.Now().Add(timeout))
 	if header := s.codec.LabelHeader(); len(header) > 0 {
-		defer context.AfterFunc(ctx, func() { conn.Close() })() // an unbuffered stream waits for a reader
+		// The write may block, because an unbuffered stream waits for a reader.
+		defer context.AfterFunc(ctx, func() { conn.Close() })()
 		if _, err := conn.Write(header); err != nil {
 			conn.Close()
 			return nil, dialerError(ctx, err)
@@ -125,9 +131,9 @@ type dialResult struct {
 	err  error
 }
 
-// openStream lets the transport open a stream, which cannot be cancelled. dial starts it,
-// and waits for the result until ctx ends. openStream ends when the transport returns.
-// Shutdown waits for it, but only life.Grace.
+// openStream calls the transport's Dial, which cannot be cancelled. So dial runs it on its own
+// goroutine, and waits for the result only until ctx ends. Shutdown waits for it only for
+// life.Grace.
 func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire.Type, mark int, timeout time.Duration, results chan<- dialResult) {
 	life.GrowStack()
 	var r dialResult
@@ -137,7 +143,7 @@ func (s *Streams) openStream(ctx context.Context, to swim.Endpoint, request wire
 	}
 	typed := sockets.TypeDialError(r.err)
 	s.observeDial(to, request, typed)
-	if request == wire.TypePushPull { // SendReliable returns the transport's error as it is
+	if request == wire.TypePushPull { // SendReliable must return the transport's error unchanged
 		r.err = typed
 	}
 	select {
@@ -183,7 +189,7 @@ func (c *Conn) Request(ctx context.Context, msg envelope.Message, timeout time.D
 func dialerError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
-		return context.Cause(ctx) // the end of ctx has closed the stream
+		return context.Cause(ctx) // the stream was closed because ctx ended
 	case sockets.ClosedByPeer(err):
 		return &noAnswerError{err}
 	default:
@@ -193,8 +199,8 @@ func dialerError(ctx context.Context, err error) error {
 
 var errNoConnection = errors.New("the transport returned neither a connection nor an error")
 
-// noAnswerError says that the other end closed the stream instead of answering. Members
-// do that when labels differ or only they use tlstransport, and so do TLS servers.
+// noAnswerError says that the other end closed the stream instead of answering. A member does that
+// if the labels differ, or if it uses tlstransport and this node does not. TLS servers do it too.
 type noAnswerError struct{ cause error }
 
 func (e *noAnswerError) Error() string {

@@ -10,8 +10,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// otherProtocol returns an error if a stream without a label begins like TLS or with text, which no message does.
-// No key or label would make such a stream readable.
+// otherProtocol returns an error if the first bytes of a stream without a label look like TLS or
+// text. No message begins that way, so the cause is not a wrong key or label.
 func otherProtocol(start []byte) error {
 	isBinary := func(b byte) bool { return b < ' ' || b > '~' }
 	var like string
@@ -26,13 +26,15 @@ func otherProtocol(start []byte) error {
 	return fmt.Errorf("received invalid msgType (%d): %w, %s", start[0], reason.ErrOtherProtocol, like)
 }
 
-// otherServers has the first bytes of the answers of other services. No message begins like one of them.
+// otherServers has the first bytes of the answers of other services. No message begins like one of
+// them.
 var otherServers = []struct{ start, name string }{
 	{"HTTP/", "an HTTP server"},
 	{"SSH-", "an SSH server"},
 }
 
-// readAnswerType is ReadType for the dialer. Its error names another service that has answered.
+// readAnswerType is like ReadType, for the dialer. If a service in otherServers has answered, the
+// error names it.
 func (c *Conn) readAnswerType() (wire.Type, error) {
 	if err := c.need(1); err != nil {
 		return 0, err
@@ -49,7 +51,8 @@ func (c *Conn) readAnswerType() (wire.Type, error) {
 	return c.ReadType()
 }
 
-// otherServerError matches what any unreadable answer would, but leaves out that text, which may blame the keys.
+// otherServerError says that another service has answered. It wraps the error of reading that
+// answer, but omits its text, which may wrongly blame the keys.
 type otherServerError struct {
 	name  string
 	cause error

@@ -10,16 +10,17 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// In version 2 of the encryption each frame of a stream is authenticated with the header of the frame
-// before it. No two headers are equal, so only the first frame can be a recording. Therefore a stream begins
-// with a handshake, which needs no clock and no memory of earlier streams:
+// The handshake keeps an attacker from replaying a request. In encryption version 2, each frame of
+// a stream is authenticated with the header of the frame before it. No two headers are equal, so
+// only the first frame can be replayed. Therefore the request comes after an exchange of
+// challenges, which needs no clock and no memory of earlier streams:
 //
 //	dialer ── 1 challenge ─► listener
 //	       ◄─ 2 challenge ──
 //	       ── 3 request ───►
 //	       ◄─ 4 answer ─────
 //
-// A ping needs no handshake, because its ack changes nothing.
+// A ping needs no handshake, because answering it changes nothing.
 
 var challengeMessage = []byte{byte(wire.TypeChallenge)}
 
@@ -34,7 +35,8 @@ func (c *Conn) shakeHands(ctx context.Context, timeout time.Duration) error {
 	return err
 }
 
-// readRequest is ReadType for the listener. In version 2 it shakes hands first.
+// readRequest is like ReadType, for the listener. In encryption version 2 it first performs the
+// handshake.
 func (c *Conn) readRequest() (wire.Type, error) {
 	kind, err := c.ReadType()
 	if err != nil || !c.frames.Chained() || kind == wire.TypePing {

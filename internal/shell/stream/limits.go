@@ -9,22 +9,21 @@ import (
 	"github.com/swimguard/memberlist/internal/streamlimit"
 )
 
-// These limits bound the memory and time that other nodes can make this node spend on streams. Streams beyond
-// a limit are dropped and counted.
+// These limits bound the memory and time that other nodes can make this node spend on streams.
+// Streams beyond a limit are dropped and counted.
 const (
 	// maxStreams bounds the streams that others opened and that are being served. A stream
 	// on which nothing arrives counts too: it occupies a goroutine for TCPTimeout.
 	maxStreams = 1024
 
-	// maxStreamsPerSource bounds those that come from one host, so that one host cannot
-	// use up maxStreams. Hosts behind one address share it, as do all members of a
-	// cluster on one machine.
+	// maxStreamsPerSource bounds the streams from one host, so that one host cannot use up
+	// maxStreams. Hosts behind one address share it, as do all members of a cluster on one machine.
 	maxStreamsPerSource = maxStreams / 2
 
-	// maxPushPulls bounds the push/pulls that others began and that are being answered.
-	// hashicorp/memberlist answers as many at once. A push/pull takes
-	// its place when the other node's state has arrived. One host may have all places, because behind a
-	// proxy or a NAT all joins come from one. Then sparePushPulls other hosts still get one each. Further ones are refused.
+	// maxPushPulls bounds the inbound push/pulls that are being answered. hashicorp/memberlist has
+	// the same limit. A push/pull takes its slot when the other node's state has arrived. One host
+	// may hold all slots, because behind a proxy or a NAT all joins come from one host. Then
+	// sparePushPulls other hosts still get one slot each. Further push/pulls are refused.
 	maxPushPulls   = 127
 	sparePushPulls = 32
 
@@ -33,12 +32,14 @@ const (
 	// Further pings fail at once.
 	maxStreamPings = 256
 
-	// A frame of more than largeFrame bytes, or with more than LargeStates node states,
-	// takes one of largeSlots places, because one such frame can need 200 MB of memory. An
-	// encrypted frame needs the place from largeSealed bytes on, because its sender may not have the
-	// key. On a stream that others opened the frame keeps its place until it has been merged, and one
-	// host has largeSlotsPerSource. The streams that this node opened have as many places of their
-	// own, and keep them only until the frame has been read.
+	// A frame of more than largeFrame bytes, or with more than LargeStates node states, takes one
+	// of largeSlots slots, because one such frame can need 200 MB of memory. In encryption versions
+	// 0 and 1 the threshold is largeSealed, because only the whole frame shows that its sender has
+	// the key.
+	//
+	// On an inbound stream, the frame keeps its slot until it has been merged, and one host may
+	// hold largeSlotsPerSource. Streams that this node opened have another largeSlots slots, and
+	// keep one only until the frame has been read.
 	largeFrame          = 256 << 10
 	largeSealed         = 64 << 10
 	LargeStates         = 2048
@@ -64,7 +65,7 @@ func (l *streamLimits) init() {
 
 // sourceLimit counts the streams in progress by the host that they come from.
 type sourceLimit struct {
-	mu    sync.Mutex // leaf
+	mu    sync.Mutex // leaf lock
 	count map[netip.Addr]int
 }
 

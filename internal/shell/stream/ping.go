@@ -17,8 +17,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Ping pings a node over a stream, because the node has not answered packets. It tells the protocol
-// how that has ended.
+// Ping sends a TCP ping to a node that has not answered UDP pings, and reports the result to the
+// protocol.
 func (s *Streams) Ping(d swim.Dial) {
 	err := errNoStreamPing
 	if s.limits.pings.Add(1) <= maxStreamPings {
@@ -46,7 +46,8 @@ func (s *Streams) dialPing(d swim.Dial) error {
 	return err
 }
 
-// dialForAck opens a stream for a ping or a wire, and returns it when the ack has arrived, with Ack.Got.
+// dialForAck opens a stream, sends a ping or the request for a crash-detection connection, and
+// waits for the ack. It returns the open stream and the ack's Got field.
 func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err error) {
 	if s.settings.NoPings(d.To.Name) {
 		return nil, nil, errNoStreamPing
@@ -61,7 +62,7 @@ func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err
 	}
 	c, err := s.connect(s.life.Context(), d.To, s.driver.SealingFor(d.To), request, mark, timeout)
 	if err != nil {
-		return nil, nil, err // not logged, because probes report a member that does not answer
+		return nil, nil, err // not logged: the probe reports a member that does not answer
 	}
 	defer c.Release()
 	conn := c.conn
@@ -98,7 +99,7 @@ func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err
 	conn.Close()
 	if !s.life.Closing() {
 		if closed, ok := backport.AsType[*noAnswerError](err); ok {
-			err = closed.cause // without the hint about labels, because a member has the right one
+			err = closed.cause // omit the hint about labels: a member has the right label
 		}
 		s.report.Log.Write(logs.StreamPingFailed, err, d.To.Name, d.To)
 	}

@@ -1,12 +1,14 @@
-// Package stream dials, accepts, bounds and frames the streams of a node, and keeps its wires open.
+// Package stream dials, accepts, limits and frames the streams (TCP connections) of a node, and
+// keeps its idle crash-detection connections (Config.Wires) open.
 //
-// Each stream carries one request: a push/pull, a ping, a user message or a wire. Package pushpull
-// has the contents of the first kind, and package envelope encrypts and decrypts the frames.
+// Each stream carries one request: a push/pull, a ping, a user message, or the request to keep it
+// as an idle connection. Package pushpull handles the contents of push/pulls, and package envelope
+// encrypts and decrypts the frames.
 //
-//	others open it:       Serve → serveRequest
-//	                           → a PushPull, answerPing, takeUserMessage or acceptIdleConn
-//	this node opens it:   Ping or OpenIdleConn for the protocol, SendUser for the program, or a push/pull
-//	                           → Connect → dial → Conn.Request
+//	inbound:   Serve → serveRequest
+//	                 → a PushPull, answerPing, takeUserMessage or acceptIdleConn
+//	outbound:  Ping or OpenIdleConn for the protocol, SendUser for the program, or a push/pull
+//	                 → Connect → dial → Conn.Request
 package stream
 
 import (
@@ -23,25 +25,28 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Settings are read at each use.
+// Settings are functions that read the current configuration. They are called at each use.
 type Settings struct {
 	Timeout     func() time.Duration    // Config.TCPTimeout
 	CheckName   func(name string) error // enforces Config.RequireNodeNames
 	NoPings     func(name string) bool  // asks Config.DisableTcpPingsForNode
 	RemoteError func(text string) error // makes a memberlist.RemoteError
-	Layer       func(body []byte)       // gets the payload of a wire.TypeLayer; does not keep it and does not wait
+	// Layer receives the body of a wire.TypeLayer message. It must not keep body or block.
+	Layer func(body []byte)
 }
 
 // Transport opens streams.
 type Transport struct {
-	// Dial opens a stream, and gives up after timeout. mark is for sockets.DialMarked, and 0 unless the stream is to be a wire.
+	// Dial opens a stream, and gives up after timeout. mark is 0, except for a crash-detection
+	// connection: there it is an unusual TCP segment size to announce (sockets.DialMarked). If the
+	// peer sees another size, a proxy is in between.
 	Dial func(to swim.Endpoint, mark int, timeout time.Duration) (net.Conn, error)
 
-	// Sockets says that it is a NetTransport.
+	// Sockets is true if the transport is a NetTransport.
 	Sockets bool
 }
 
-// Streams has the streams of one node. Any goroutine may use it.
+// Streams manages the streams of one node. Any goroutine may use it.
 type Streams struct {
 	settings  Settings
 	transport Transport
@@ -53,8 +58,10 @@ type Streams struct {
 
 	diagnosing atomic.Bool
 
-	limits    streamLimits
-	idleConns map[swim.DialID]context.CancelFunc // each makes an open wire send a close notification; guarded by the driver's lock
+	limits streamLimits
+	// idleConns has a function for each open crash-detection connection, which makes it send a
+	// close notification and end. The driver's lock guards the map.
+	idleConns map[swim.DialID]context.CancelFunc
 }
 
 // New returns the Streams of a node.
@@ -64,7 +71,7 @@ func New(settings Settings, t Transport, c *envelope.Codec, d *driver.Driver, b 
 	return s
 }
 
-// AreCustom reports whether the streams are those of another transport than NetTransport.
+// AreCustom reports whether the streams come from a transport other than NetTransport.
 func (s *Streams) AreCustom() bool { return !s.transport.Sockets }
 
 // Timeout returns how long each direction of an exchange may take.

@@ -18,26 +18,29 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A wire is an idle stream whose end tells of a crash. The protocol decides which wires
-// this node has. This file holds their streams:
+// A crash-detection connection (Config.Wires) is an idle stream to another member. When a process
+// crashes, its kernel closes the stream, so the other end learns of the crash without waiting for
+// probes. A running node sends a close notification before it closes one. The protocol decides
+// which connections this node keeps; this file opens, watches and closes them:
 //
-//	OpenIdleConn ── ping, as wire.TypeWire ──► acceptIdleConn
-//	         ◄───── ack, with the path ───
-//	idleConnLoop ◄─── notification, or none ─► idleConnLoop
+//	OpenIdleConn ── ping, as wire.TypeWire ─────► acceptIdleConn
+//	             ◄─ ack: direct or proxied? ─────
+//	idleConnLoop ◄─ close notification, or EOF ─► idleConnLoop
 
 const (
-	// idleConnKeepAlive is the time between the TCP keepalives of the node that has opened a wire.
-	// Balancers and firewalls forget a stream that is idle for four to six minutes. The other node
-	// waits twice as long, so it sends keepalives only when none arrive.
+	// idleConnKeepAlive is the time between the TCP keepalives of the node that has opened the
+	// connection. Load balancers and firewalls forget a connection that is idle for four to six
+	// minutes. The other node waits twice as long, so it sends keepalives only when none arrive.
 	idleConnKeepAlive = time.Minute
 
-	// closeNotificationTimeout limits the wait for a custom transport to take a close notification. TCP takes it at once.
+	// closeNotificationTimeout limits the wait for a custom transport to take a close notification.
+	// TCP takes it at once.
 	closeNotificationTimeout = 100 * time.Millisecond
 )
 
 var errIdleConnRefused = errors.New("the wire is not from a member, or this node takes no more wires")
 
-// OpenIdleConn opens the wire that the protocol asks for.
+// OpenIdleConn opens the crash-detection connection that the protocol has asked for.
 func (s *Streams) OpenIdleConn(d swim.Dial) {
 	d.Deadline = time.Now().Add(s.settings.Timeout())
 	conn, got, err := s.dialIdleConn(d)
@@ -55,8 +58,10 @@ func (s *Streams) OpenIdleConn(d swim.Dial) {
 	s.keepIdleConn(ctx, d.ID, conn, idleConnKeepAlive)
 }
 
-// dialIdleConn returns the stream of a wire, and Ack.Got. A member of an older release takes sockets.Mark for a proxy's segment
-// size, so it is asked again with the marks that it sees. Comparing ports instead would miss a proxy that keeps them.
+// dialIdleConn opens a crash-detection connection, and returns it with the ack's Got field. The
+// connection is marked with a special TCP segment size, sockets.Mark, which a proxy would change.
+// An older release mistakes that mark for a proxy, so dialIdleConn retries with the former marks.
+// Comparing ports instead would miss a proxy that preserves them.
 func (s *Streams) dialIdleConn(d swim.Dial) (net.Conn, []byte, error) {
 	conn, got, err := s.dialForAck(d, sockets.Mark)
 	for _, mark := range []int{sockets.FormerMarkWithTimestamps, sockets.FormerMark} {
@@ -69,13 +74,15 @@ func (s *Streams) dialIdleConn(d swim.Dial) (net.Conn, []byte, error) {
 	return conn, got, err
 }
 
-// acceptIdleConn answers the request for a wire. If kept is true, the caller must not close the stream.
+// acceptIdleConn answers the request for a crash-detection connection. If kept is true, the caller
+// must not close the stream.
 //
-// A kept stream has no timeout. Without SealRequired, an outsider can open one with a replayed
-// request. If it comes from another host, its end has no effect while the neighbours' own are open.
-// From the member's own host, the request acts as a reset of that member's connection. An attacker
-// on the path can end a connection or forge its close notification with any policy. A living member
-// answers the pings that follow, and a later crash is noticed by probes.
+// A kept stream has no timeout. Without SealRequired, an outsider can open one by replaying a
+// request. If the replay comes from another host than the member's, closing it has no effect while
+// the neighbours' own connections are open. If it comes from the member's host, it acts as a reset
+// of that member's connection. With any policy, an attacker on the path can end a connection or
+// forge its close notification. In all these cases an alive member answers the pings that follow,
+// and probes detect a later crash.
 func (s *Streams) acceptIdleConn(c *Conn) (kept bool, err error) {
 	var req wire.Ping
 	if err := c.Decode(req.Decode); err != nil {
@@ -94,7 +101,7 @@ func (s *Streams) acceptIdleConn(c *Conn) (kept bool, err error) {
 	ack := envelope.Whole(wire.Ack{SeqNo: req.SeqNo, Got: path.Answer()}.Append(nil))
 	if path == swim.PathProxied {
 		c.Send(ack)
-		notifyAndClose(c.conn) // for an opener that does not read the path
+		notifyAndClose(c.conn) // for a dialer that ignores the path in the ack
 		return false, nil
 	}
 	if id == 0 {
@@ -110,8 +117,9 @@ func (s *Streams) acceptIdleConn(c *Conn) (kept bool, err error) {
 	return true, nil
 }
 
-// openerOf returns what this node sees of the end that has opened conn, and has the address end. With a custom
-// Transport that is only the host, because the two ends of its streams need not agree on anything else.
+// openerOf describes the dialing end of conn, whose address is end, as this node sees it. The
+// listener compares the views of both nodes to detect a proxy. With a custom Transport the result
+// has only the host, because the two ends need not agree on anything else.
 func (s *Streams) openerOf(conn net.Conn, end net.Addr) swim.Opener {
 	at := driver.SourceEndpoint(end).Addr
 	o := swim.Opener{Host: at.Addr().WithZone("")}
@@ -122,7 +130,8 @@ func (s *Streams) openerOf(conn net.Conn, end net.Addr) swim.Opener {
 	return o
 }
 
-// keepIdleConn hands the stream of an open wire to idleConnLoop.
+// keepIdleConn enables TCP keepalives on a new crash-detection connection, and starts its
+// idleConnLoop.
 func (s *Streams) keepIdleConn(ctx context.Context, id swim.DialID, conn net.Conn, keepAlive time.Duration) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: keepAlive})
@@ -133,8 +142,8 @@ func (s *Streams) keepIdleConn(ctx context.Context, id swim.DialID, conn net.Con
 	}
 }
 
-// idleConnLoop waits for the end of a wire. keepIdleConn starts it. When ctx ends, it sends a close notification and
-// ends too; Shutdown waits for it as a wire.
+// idleConnLoop waits until a crash-detection connection ends. If ctx ends first, it sends a close
+// notification and closes the connection. Shutdown waits for it before closing the transport.
 func (s *Streams) idleConnLoop(ctx context.Context, id swim.DialID, conn net.Conn) (work func()) {
 	s.reportWires()
 	stop := context.AfterFunc(ctx, func() { notifyAndClose(conn) })
@@ -145,7 +154,8 @@ func (s *Streams) idleConnLoop(ctx context.Context, id swim.DialID, conn net.Con
 		how = swim.ConnLapsed
 	}
 	conn.Close()
-	return func() { s.idleConnEnded(id, how) } // the step may call the Delegate, which may call Shutdown
+	// Report the end as a worker, because the step may call the Delegate, which may call Shutdown.
+	return func() { s.idleConnEnded(id, how) }
 }
 
 func (s *Streams) idleConnEnded(id swim.DialID, how swim.ConnEnding) {
@@ -163,18 +173,21 @@ func (s *Streams) reportWires() {
 	s.report.Meter.Report(meter.Wires, open)
 }
 
-// CloseIdleConn lets a wire send a close notification and end. The caller must hold the driver's lock.
+// CloseIdleConn makes a crash-detection connection send a close notification and end. The caller
+// must hold the driver's lock.
 func (s *Streams) CloseIdleConn(id swim.DialID) { s.idleConns[id]() }
 
-// notifyAndClose closes a wire so that the other end does not take it for a crash.
+// notifyAndClose sends a close notification and closes conn, so that the other end does not suspect
+// a crash.
 func notifyAndClose(conn net.Conn) {
 	conn.SetDeadline(time.Now().Add(closeNotificationTimeout))
 	conn.Write([]byte{wire.CloseNotification})
 	conn.Close()
 }
 
-// abandonIdleConn closes a wire that a slow member may still accept. That member may read the close notification together with
-// the request, and overlook it. So a TCP stream ends with a reset, which is no sign of a crash.
+// abandonIdleConn closes a connection whose request got no ack, and which a slow member may still
+// accept. That member may read the close notification together with the request, and overlook it.
+// So a TCP connection is ended with a reset, which is not taken for a crash.
 func abandonIdleConn(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		tcp.SetLinger(0)
@@ -182,7 +195,7 @@ func abandonIdleConn(conn net.Conn) {
 	notifyAndClose(conn)
 }
 
-// endingOf says what the error of a read means for a wire.
+// endingOf classifies the read error that has ended a crash-detection connection.
 func endingOf(err error) swim.ConnEnding {
 	switch {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe):
