@@ -8,8 +8,9 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// Disagreement describes a live node whose members are not exactly the live nodes of its
-// cluster with their present data. It is empty if there is no such node.
+// Disagreement describes a running node whose member list is wrong. The list must have exactly the
+// running nodes of its cluster that are not leaving, with their current data. The result is empty
+// if all lists are right.
 func (c *Cluster) Disagreement() string {
 	byCluster := make([][]*Node, c.options.Clusters)
 	for _, n := range c.live() {
@@ -71,8 +72,8 @@ func (c *Cluster) ownerOf(m core.Member) *Node {
 	return nil
 }
 
-// components returns the live nodes in groups between which no updates can travel: no node lists a node of another
-// group at its true address.
+// components splits the running nodes into groups that cannot exchange updates: no node lists a
+// node of another group at its true address.
 func (c *Cluster) components() [][]*Node {
 	nodes := c.live()
 	group := map[*Node]int{}

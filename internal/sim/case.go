@@ -61,8 +61,10 @@ var settings = map[string]func(p *swim.Params, v string) error{
 	"keeplossy":    func(p *swim.Params, v string) error { return parseInto(&p.KeepLossy, v, strconv.ParseBool) },
 	"confirm":      func(p *swim.Params, v string) error { return parseInto(&p.ConfirmNewcomers, v, strconv.ParseBool) },
 	"compare":      func(p *swim.Params, v string) error { return parseInto(&p.AlwaysCompare, v, strconv.ParseBool) },
-	"zones":        func(_ *swim.Params, v string) error { return parseInto(new(int), v, strconv.Atoi) }, // see Case.zone
-	"off": func(p *swim.Params, v string) error { // mechanisms of the protocol: off=damping,last-look
+	// The value of "zones" is only validated here. Case.zone uses it.
+	"zones": func(_ *swim.Params, v string) error { return parseInto(new(int), v, strconv.Atoi) },
+	// "off" disables mechanisms of the protocol, as in off=damping,last-look.
+	"off": func(p *swim.Params, v string) error {
 		off := strings.Split(v, ",")
 		for _, name := range swim.Mechanisms() {
 			if i := slices.Index(off, hyphened(name)); i >= 0 {
@@ -77,7 +79,7 @@ var settings = map[string]func(p *swim.Params, v string) error{
 	},
 }
 
-// hyphened returns the name of a mechanism as one word.
+// hyphened returns the name of a mechanism with hyphens instead of spaces.
 func hyphened(mechanism string) string { return strings.ReplaceAll(mechanism, " ", "-") }
 
 func parseInto[T any](to *T, v string, parse func(string) (T, error)) (err error) {
@@ -91,7 +93,7 @@ func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys
 func (c *Case) configure(p *swim.Params) {
 	for name, v := range c.Settings {
 		if err := settings[name](p, v); err != nil {
-			panic(fmt.Sprintf("%s=%s: %v", name, v, err)) // ParseCase refuses it
+			panic(fmt.Sprintf("%s=%s: %v", name, v, err)) // ParseCase has checked the value
 		}
 	}
 }

@@ -14,41 +14,43 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Cluster is one core per node on one virtual network. It does what the shell does,
-// without sockets, goroutines and locks: it decodes packets, wakes the cores and performs
-// their effects. The same Options and the same calls give the same run, event by event.
+// Cluster runs one protocol core per node on one virtual network. It replaces internal/shell,
+// without sockets, goroutines and locks: it decodes packets, wakes the cores and performs their
+// effects. The same Options and the same calls give the same run, event by event.
 type Cluster struct {
-	Net   *simnet.Network // the time, and the faults of the network: cuts, partitions, pauses
+	Net   *simnet.Network // has the virtual time, and injects cuts, partitions and pauses
 	Nodes []*Node
 
-	// OnNotice and OnTrace are called with what a node tells its user and its log. They
-	// may be nil.
+	// OnNotice is called with each event that a node reports to its program, and OnTrace with each
+	// event for its log. They may be nil.
 	OnNotice func(*Node, swim.Notice)
 	OnTrace  func(*Node, swim.TraceEvent)
 
-	// OnWatch is called when a watch goes down or up. It may be nil.
+	// OnWatch is called when a watched member goes down or comes up. It may be nil.
 	OnWatch func(swim.WatchChange)
 
-	// OnStray is called with the length in bytes of each packet, and with 0 for each stream,
-	// to an address where no node has ever been. It may be nil.
+	// OnStray is called for traffic to an address that belongs to no node. size is the length of a
+	// packet in bytes, or 0 for a stream. It may be nil.
 	OnStray func(to netip.AddrPort, size int)
 
 	options   Options
-	shared    *core.SharedMembers // with Options.Shared
-	hosts     []*Node             // by Node.host
+	shared    *core.SharedMembers // nil without Options.Shared
+	hosts     []*Node             // indexed by Node.host
 	rng       *rand.Rand          // for the random choices of Cluster itself
-	positions *rand.Rand          // for places in rosters, on which nothing else depends
+	positions *rand.Rand          // for swim.Roster only, so that Check does not disturb rng
 	streams   map[uint64]*stream
 	marks     map[uint64]func()                // the functions given to After
-	lastID    uint64                           // of streams, marks and partitions
-	waits     map[ticket]func(swim.Completion) // what happens when a core completes a ticket
+	lastID    uint64                           // last ID of a stream, mark or partition
+	waits     map[ticket]func(swim.Completion) // callbacks for completed tickets
 	messages  [wire.TypeLabel]int              // messages in packets, by type
 	framed    int                              // bytes of all packets
-	quiet     time.Duration                    // after this time, faults do not excuse a wrong belief
-	err       error                            // the first violation of a rule
-	rule      string                           // which rule
+	// quiet is the time after which a wrong entry in a member list is a violation, because the
+	// faults have long ended.
+	quiet time.Duration
+	err   error  // the first violation of a rule
+	rule  string // the name of the violated rule
 
-	// Scratch.
+	// Buffers that are reused.
 	fx     *swim.Effects
 	frame  []byte
 	text   []byte
@@ -58,47 +60,50 @@ type Cluster struct {
 // never is the value of Cluster.quiet during faults.
 const never = time.Duration(math.MaxInt64)
 
-// Options say how a cluster begins.
+// Options configure a new Cluster.
 type Options struct {
 	Nodes  int
 	Seed   uint64
-	Link   simnet.Link          // between all nodes
-	Params func(p *swim.Params) // changes what swim.LAN returns; nil: nothing
+	Link   simnet.Link          // the link between any two nodes
+	Params func(p *swim.Params) // changes the defaults of swim.LAN; may be nil
 	Warm   bool                 // all nodes run and know each other; otherwise none runs
-	Check  bool                 // check the rules after each step: see Cluster.Err
+	Check  bool                 // check the rules after each step; Err has the result
 	Trace  *Trace               // nil: no trace is kept
 
-	// Shared lets the nodes of a Warm cluster share the memory of their members: see core.Crowd. The
-	// run is the same. It does not work with Check or Clusters.
+	// Shared makes the nodes of a Warm cluster share their member records, to save memory. It does
+	// not change the run. It does not work with Check or Clusters.
 	Shared bool
 
-	// Borrowed lets the nodes of a Shared cluster share their lists too: see core.Loan. The run differs from
-	// one without Borrowed, and must end before a member is reaped. Only these faults work: changes of metadata,
-	// and ends and starts of processes.
+	// Borrowed makes the nodes of a Shared cluster share their member lists too, through a
+	// core.Loan. The run differs from one without Borrowed, and must end before a member is reaped.
+	// The only faults that work are changes of metadata, and ends and starts of processes.
 	Borrowed bool
 
-	// Absent is a number of nodes at the end of Nodes. In a Warm cluster they do not run, and no node knows them.
+	// Absent is how many of the last nodes stay out of a Warm cluster. They do not run, and no node
+	// knows them.
 	Absent int
 
-	// Zone is Config.Zone of each node n. It may be nil. It does not change the network: see simnet.Network.SetZone.
+	// Zone is the Config.Zone function of node n. It may be nil. It does not affect the network,
+	// whose zones are set with simnet.Network.SetZone.
 	Zone func(n *Node, member *swim.Node) string
 
-	// NameLen is the least length of the members' names. With 4, the member of n7 is "n007".
+	// NameLen is the minimum length of the members' names. With 4, the member of n7 is "n007".
 	NameLen int
 
-	// Clusters is how many clusters share the network; 0 means 1. Nodes belong to them in
-	// turn, and all clusters use the same names: with two clusters, n2 and n3 both have a member "n1".
+	// Clusters is how many clusters share the network; 0 means 1. Nodes are assigned to them
+	// round-robin, and all clusters use the same names: with two clusters, n2 and n3 both have a
+	// member "n1".
 	Clusters int
 }
 
 // LocalLink is a good local network: 0.5 to 1.5 ms, no loss.
 var LocalLink = simnet.Link{Latency: simnet.Delay{Min: time.Millisecond / 2, Spread: time.Millisecond}}
 
-// epoch is what the clocks of the nodes show at the start. It is not the zero time,
-// which a core takes for "never".
+// epoch is what the clocks of the nodes show at the start. It is not the zero time, which means
+// "never" to a core.
 var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// ticket is a swim.Ticket of one process.
+// ticket identifies an operation (a swim.Ticket) of one process of a node.
 type ticket struct {
 	node       *Node
 	generation int
@@ -123,7 +128,7 @@ func New(o Options) *Cluster {
 	}
 	for i := range o.Nodes {
 		c.Nodes = append(c.Nodes, newNode(i, &o))
-		c.Net.Crash(i) // until start
+		c.Net.Crash(i) // the node is down until start is called
 	}
 	c.hosts = slices.Clone(c.Nodes)
 	if o.Warm {
@@ -162,7 +167,7 @@ func (c *Cluster) startWarm() {
 				continue
 			}
 			if c.options.Check {
-				r = r.Copy() // a record can be in one roster only
+				r = r.Copy() // each node's roster needs its own copy
 				n.roster.Publish(nil, r, c.positions.IntN)
 			}
 			others = append(others, r)
@@ -199,7 +204,7 @@ func (c *Cluster) After(d time.Duration, f func()) {
 	c.Net.At(c.Net.Now()+d, c.lastID)
 }
 
-// Run lets d pass.
+// Run advances the virtual time by d.
 func (c *Cluster) Run(d time.Duration) {
 	over := false
 	c.After(d, func() { over = true })
@@ -207,7 +212,7 @@ func (c *Cluster) Run(d time.Duration) {
 	}
 }
 
-// RunUntil lets time pass until done returns true, and reports whether it did within the
+// RunUntil advances the virtual time until done returns true, and reports whether it did within
 // limit. done is called once in each interval.
 func (c *Cluster) RunUntil(limit, interval time.Duration, done func() bool) bool {
 	for end := c.Net.Now() + limit; c.Net.Now() < end && c.err == nil; c.Run(interval) {
@@ -218,8 +223,8 @@ func (c *Cluster) RunUntil(limit, interval time.Duration, done func() bool) bool
 	return c.err == nil && done()
 }
 
-// step lets the next event happen. It returns false when there is none, or when a rule
-// has been violated.
+// step processes the next event. It returns false when there is none, or when a rule has been
+// violated.
 func (c *Cluster) step() bool {
 	if c.err != nil {
 		return false
@@ -264,7 +269,7 @@ func (c *Cluster) step() bool {
 	return c.err == nil
 }
 
-// perform does what the core of n asks for, and sets its timer.
+// perform carries out the effects that the core of n asks for, and sets its timer.
 func (c *Cluster) perform(n *Node) {
 	if n.loan != nil && !n.loan.Running() {
 		c.broken(n, "has run with the table of another node")
@@ -329,7 +334,7 @@ func (c *Cluster) wake(n *Node) {
 	}
 }
 
-// noticed checks and records a notice of n, and gives it to OnNotice.
+// noticed checks and records an event that n reports to its program, and passes it to OnNotice.
 func (c *Cluster) noticed(n *Node, x swim.Notice) {
 	about := c.named(n, x.Node.Name)
 	if about == nil || c.merged(n, x.Node) {
@@ -348,7 +353,7 @@ func (c *Cluster) noticed(n *Node, x swim.Notice) {
 		}
 		n.joined[about.i] = false
 		if c.options.Check {
-			n.views[about.i].gone = true // the name may get another address in the same step
+			n.views[about.i].gone = true // so that a new address in this step is no violation
 		}
 	}
 	if c.options.Check && x.Kind != swim.NoticeConflict && x.Kind != swim.NoticePong {

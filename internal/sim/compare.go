@@ -8,8 +8,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// deltaSync is a stream on which two cores compare their tables. The network knows only streams of one request
-// and one response. So each further turn costs a handshake here, and a comparison is slower than a real one.
+// deltaSync is the state of a delta sync: a push/pull in which two cores exchange only the
+// differences of their member lists, in several steps. A simnet stream carries only one request and
+// one response, so each further step costs a TCP handshake, unlike in a real delta sync.
 type deltaSync struct {
 	dialer, listener   core.DeltaSync
 	listenerGeneration int
@@ -18,7 +19,7 @@ type deltaSync struct {
 
 const ruleComparison = "comparison"
 
-// setStep stores a turn as the message in flight, and returns its length in bytes.
+// setStep stores step as the message in flight, and returns its length in bytes.
 func (s *stream) setStep(step swim.SyncStep) int {
 	s.deltaSync.step = step
 	s.states = wireStates(s.states[:0], step.Entries)
@@ -29,7 +30,7 @@ func (s *stream) setStep(step swim.SyncStep) int {
 	return size
 }
 
-// syncStepArrived handles a message of a comparison, which has reached n.
+// syncStepArrived handles a message of a delta sync that has reached n.
 func (c *Cluster) syncStepArrived(n *Node, id uint64, s *stream) {
 	delta, in := s.deltaSync, s.deltaSync.step
 	side := &delta.dialer

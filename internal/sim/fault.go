@@ -12,50 +12,53 @@ import (
 // Fault is one thing that goes wrong, or that a user does.
 type Fault = scenario.Fault
 
-// faultVerbs says how many nodes each verb names; -1 is any number. As text:
+// faultVerbs lists the kinds of fault, and how many nodes each one names; -1 is any number. Below,
+// "connections" are the idle TCP connections for crash detection. As text:
 //
-//	12s crash n3 for=10s moved       the host loses power, and another process starts; moved: at a new port;
-//	                                 recycled: at the address of another node that does not run
-//	12s kill n3 for=10s              the same, but only the process dies; also: halt, the host shuts
-//	                                 down; shutdown, the program calls Shutdown
+//	12s crash n3 for=10s moved       the host loses power, and another process starts 10 s later;
+//	                                 moved: at a new port; recycled: at the address of another
+//	                                 node that does not run
+//	12s kill n3 for=10s              the same, but only the process dies; also: halt, the host
+//	                                 shuts down; shutdown, the program calls Shutdown
 //	12s leave n3 for=10s             it leaves, its process ends, and another one starts
-//	12s rival n3 n4 for=9s goodbye   n3 restarts with the name of n4, and later with its own again;
-//	                                 goodbye: it leaves before that
+//	12s rival n3 n4 for=9s goodbye   n3 restarts with the name of n4, and later with its own;
+//	                                 goodbye: it leaves before the second restart
 //	12s pause n3 for=5s stopped      it sends and receives nothing; stopped: its timers stop too
 //	12s slow n3 by=500ms for=9s      it reads packets late, by up to 500 ms
 //	12s clock n3 by=-3s              its clock jumps
-//	12s mute n3 for=5s               its host refuses to send
-//	12s reset n3 share=0.5           a share of its wires is closed, by a proxy that was not found
-//	12s reject n3 share=0.5 for=5s   the same, and a firewall rejects new streams and all packets to it
-//	12s firewall n3 share=1 for=1s   the same, but the wires are reset; unseen: only at their other ends
-//	12s proxy n3 for=9s              a proxy takes its incoming streams, and then dies
+//	12s mute n3 for=5s               all its sends fail
+//	12s reset n3 share=0.5           an undetected proxy closes a share of its connections
+//	12s reject n3 share=0.5 for=5s   the same, and a firewall rejects its new streams and packets
+//	12s firewall n3 share=1 for=1s   the same, but the connections are reset; unseen: only their
+//	                                 other ends get the reset
+//	12s proxy n3 for=9s              a proxy accepts its incoming streams, and then dies
 //	12s backlog n3 for=5s            its accept queue is full
 //	12s starve n3 share=2000 for=5s  its host sends at most 2,000 bytes per second
-//	12s lossy n3 share=0.8 for=9s    its host loses a share of all packets; in, out: only in that direction;
-//	                                 udp: its streams lose nothing
+//	12s lossy n3 share=0.8 for=9s    its host loses a share of all packets; in, out: only in that
+//	                                 direction; udp: its streams lose nothing
 //	12s cut n3 n4 for=5s             nothing passes from n3 to n4
 //	12s partition n3 n4 for=5s       nothing passes between these nodes and the others
 //	12s loss share=0.2 for=5s        a share of all packets is lost; also: duplicate, reorder
 //	12s latency by=50ms for=5s       all packets take longer, by 50 ms on average; the end
 //	                                 of one of these four faults ends the others too
-//	12s limit share=0.2 for=9s       all nodes share one processor, with 0.2 thousandths of a core for
+//	12s limit share=0.2 for=9s       all nodes share one CPU, with 0.2 thousandths of a core for
 //	                                 each; an idle node uses 0.34
 //	12s meta n3 share=100            new metadata of 100 bytes
-//	12s accuse n3 n4 share=5 dead    n3 hears that n4 is suspect, or dead, at an incarnation
-//	                                 that is 5 above the true one; no member has said so
+//	12s accuse n3 n4 share=5 dead    n3 gets a forged suspect or dead message about n4, with an
+//	                                 incarnation that is 5 above the true one
 //	12s forge n3 share=5 for=9s      a non-member sends n3 five forged messages a second
-//	12s lie n3 n4 share=5 for=9s     n3 does that to n4, and lies about all members in push/pulls
+//	12s lie n3 n4 share=5 for=9s     n3 sends n4 such messages, and false lists in push/pulls
 //	12s report n3 n4 for=9s          each second, n3 tells all nodes that n4 loses packets
-//	12s ping n3 n4                   a user pings
-//	12s watch n3 n4 for=9s           a user watches n4, with phi 8
-//	12s join n3 n4                   a user joins
+//	12s ping n3 n4                   the program of n3 pings n4
+//	12s watch n3 n4 for=9s           the program of n3 watches n4, with phi 8
+//	12s join n3 n4                   the program of n3 joins n4
 var faultVerbs = map[string]int{
 	"crash": 1, "leave": 1, "pause": 1, "slow": 1, "clock": 1, "mute": 1, "starve": 1, "meta": 1, "forge": 1,
 	"kill": 1, "halt": 1, "shutdown": 1, "reset": 1, "reject": 1, "backlog": 1, "firewall": 1, "proxy": 1, "limit": 0, "lossy": 1, "report": 2,
 	"rival": 2, "lie": 2, "cut": 2, "accuse": 2, "ping": 2, "watch": 2, "join": 2, "partition": -1, "loss": 0, "duplicate": 0, "reorder": 0, "latency": 0,
 }
 
-// endings are the verbs that end a process.
+// endings maps each fault that ends a process to the method that does so.
 var endings = map[string]func(*Cluster, *Node){
 	"crash": (*Cluster).crash, "kill": (*Cluster).kill, "halt": (*Cluster).halt, "shutdown": (*Cluster).shutDown, "leave": (*Cluster).leave,
 }
@@ -70,8 +73,8 @@ func (c *Cluster) Schedule(f Fault) {
 	})
 }
 
-// apply makes a fault happen and returns the function that ends it. It does nothing if the fault needs a process
-// that does not run.
+// apply makes a fault happen and returns the function that ends it. It does nothing if the fault
+// needs a process that does not run.
 func (c *Cluster) apply(f Fault) (undo func()) {
 	if f.Verb == "partition" {
 		c.lastID++
@@ -87,7 +90,7 @@ func (c *Cluster) apply(f Fault) (undo func()) {
 	return c.applyToAll(f)
 }
 
-// applyToNode is apply for the verbs that name one node.
+// applyToNode is apply for the faults that name one node.
 func (c *Cluster) applyToNode(f Fault, n *Node) (undo func()) {
 	if !n.stays() {
 		return nil
@@ -149,8 +152,8 @@ func (c *Cluster) applyToNode(f Fault, n *Node) (undo func()) {
 	return nil
 }
 
-// bringBack starts another process at n, if the one of that life has ended and is still the latest.
-// word is from the fault that has ended it.
+// bringBack starts a new process at n, if the process of that generation has ended and no other has
+// started since. word is the fault's option: "moved", "recycled" or none.
 func (c *Cluster) bringBack(n *Node, generation int, word string) {
 	if n.up || n.generation != generation {
 		return
@@ -161,7 +164,7 @@ func (c *Cluster) bringBack(n *Node, generation int, word string) {
 	c.restart(n, word == "moved")
 }
 
-// applyToPair is apply for the verbs that name two nodes.
+// applyToPair is apply for the faults that name two nodes.
 func (c *Cluster) applyToPair(f Fault, n, to *Node) (undo func()) {
 	switch f.Verb {
 	case "report":
@@ -195,7 +198,7 @@ func (c *Cluster) applyToPair(f Fault, n, to *Node) (undo func()) {
 	return nil
 }
 
-// applyToAll is apply for the verbs that name no node.
+// applyToAll is apply for the faults that name no node.
 func (c *Cluster) applyToAll(f Fault) (undo func()) {
 	if f.Verb == "limit" {
 		c.limitCPU(f.Share / 1000 * float64(len(c.Nodes)))
@@ -216,7 +219,7 @@ func (c *Cluster) applyToAll(f Fault) (undo func()) {
 	return func() { c.Net.SetDefault(c.options.Link) }
 }
 
-// limitCPU lets all nodes share a number of cores. 0 ends the limit.
+// limitCPU makes all nodes share this number of CPU cores. 0 ends the limit.
 func (c *Cluster) limitCPU(cores float64) {
 	all := make([]int, len(c.Nodes))
 	for i := range all {
@@ -227,10 +230,11 @@ func (c *Cluster) limitCPU(cores float64) {
 
 // endFaults ends all faults at once. Nodes that do not run stay down.
 func (c *Cluster) endFaults() {
-	c.quiet = c.Net.Now() + 10*time.Second // a wrong belief may outlive its cause by some seconds
+	// A wrong entry in a member list may outlast its cause by some seconds.
+	c.quiet = c.Net.Now() + 10*time.Second
 	c.Net.Heal()
 	c.limitCPU(0)
-	c.options.Link = LocalLink // faults that end later restore this link
+	c.options.Link = LocalLink // otherwise a pending undo would restore the lossy link
 	c.Net.SetDefault(LocalLink)
 	for _, n := range c.Nodes {
 		n.mute = false

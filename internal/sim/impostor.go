@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// nonMemberAddr belongs to no node.
+// nonMemberAddr is the address of an attacker that is not a node of the cluster.
 var nonMemberAddr = netip.MustParseAddrPort("192.0.2.1:7946")
 
 // rival restarts n with the name of another member, until the returned function is called.
@@ -28,7 +28,7 @@ func (c *Cluster) rival(n, of *Node, leaves bool) (over func()) {
 	}
 	return func() {
 		switch {
-		case !n.up: // because of another fault, which also says when it restarts
+		case !n.up: // another fault has stopped n, and decides when it restarts
 			n.Name = own
 		case leaves && !n.leaving:
 			c.leave(n)
@@ -39,8 +39,8 @@ func (c *Cluster) rival(n, of *Node, leaves bool) (over func()) {
 	}
 }
 
-// forge lets an attacker send forged messages to n, until the returned function is called.
-// An attacker that is a member also lies in push/pulls.
+// forge makes an attacker send forged messages to n, until the returned function is called. An
+// attacker that is a member also sends false member lists in push/pulls.
 func (c *Cluster) forge(n *Node, from netip.AddrPort, name string, perSecond float64) (stop func()) {
 	stopped := false
 	var next func()
@@ -77,7 +77,8 @@ func (c *Cluster) forge(n *Node, from netip.AddrPort, name string, perSecond flo
 	return func() { stopped = true }
 }
 
-// forgeReports lets a member tell all nodes each second that the victim loses packets, until the returned function is called.
+// forgeReports makes a malicious member report to all nodes each second that the victim loses
+// packets, until the returned function is called.
 func (c *Cluster) forgeReports(attacker, victim *Node) (stop func()) {
 	stopped := false
 	var next func()

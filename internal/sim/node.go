@@ -12,42 +12,43 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Node runs one process at a time, or none. Node 3 is "n3" in cases and traces, and the
-// name of the member is the same, except with several clusters: see Options.Clusters.
+// Node is a simulated host, which runs at most one process at a time. Node 3 is "n3" in cases and
+// traces. Its member has the same name, unless Options.Clusters or Options.NameLen changes that.
 type Node struct {
-	Name   string      // of the member
-	Core   *core.Core  // of the present process, or of the last one
-	Params swim.Params // of Core
+	Name   string      // the member's name
+	Core   *core.Core  // the core of the current process, or of the last one
+	Params swim.Params // the parameters of Core
 
-	i          int // its place in Cluster.Nodes, and its number in simnet
+	i          int // index in Cluster.Nodes, and number in simnet
 	cluster    int // which of Options.Clusters it belongs to
 	host       int // the number in its IP address: i, until an address is recycled
 	up         bool
 	leaving    bool
-	mute       bool // the host refuses to send
-	proxied    bool // a proxy takes its incoming streams
+	mute       bool // all its sends fail
+	proxied    bool // a proxy accepts its incoming streams
 	port       uint16
-	generation int           // how many processes have started
+	generation int           // counts the processes that have started
 	began      time.Duration // when the latest process started
 	meta       int           // updates of metadata so far
 	firstMeta  []byte        // the metadata with which its next process starts
-	joined     []bool        // by number: the last notice said that the node is a member
+	joined     []bool        // by node index: whether the last event reported it as a member
 	idleConns  []*idleConn
-	loan       *core.Loan // of Core, with Options.Borrowed
+	loan       *core.Loan // nil without Options.Borrowed
 	inbound    inbound
 
-	// With Options.Check:
-	views     []view                // of all nodes, by number
+	// These fields are used with Options.Check.
+	views     []view                // what this node last knew of each node, by index
 	steps     uint32                // how many steps have been checked
 	roster    swim.Roster           // the members that users see
 	timesSent map[string]sentUpdate // by message
 	largest   int                   // the most members that it has known
 }
 
-// inbound counts what the others have sent to a node, including what was lost, and the whole tables that it has merged for them.
+// inbound counts the packets and streams that were sent to a node, including lost ones, and the
+// whole member lists that it has received in push/pulls that others opened.
 type inbound struct{ packets, streams, exchanges int }
 
-// firstPort is where all nodes listen until one moves.
+// firstPort is the port of every node until it restarts at another one.
 const firstPort = 7946
 
 func newNode(i int, o *Options) *Node {
@@ -57,13 +58,14 @@ func newNode(i int, o *Options) *Node {
 
 func (n *Node) String() string { return "n" + strconv.Itoa(n.i) }
 
-// stays reports whether the process of n runs, and has not begun to leave.
+// stays reports whether the process of n is running, and has not begun to leave.
 func (n *Node) stays() bool { return n.up && !n.leaving }
 
 // runsAt reports whether a process of n listens at that address.
 func (n *Node) runsAt(addr netip.AddrPort) bool { return n.up && n.addr() == addr }
 
-// resume must be called before the core of n runs in a cluster with Options.Borrowed.
+// resume lends n the member list that the nodes share with Options.Borrowed. Call it before the
+// core of n runs.
 func (n *Node) resume() {
 	if n.loan != nil {
 		n.loan.Resume()
@@ -108,9 +110,10 @@ func (c *Cluster) start(n *Node) {
 	c.perform(n)
 }
 
-// A process can end in four ways:
+// A process can end in four ways. They differ in what peers see on its idle TCP connections for
+// crash detection, and on new streams:
 //
-//	           its wires          new streams
+//	           idle connections   new streams
 //	shutDown   notify the peer    are refused
 //	kill       break              are refused
 //	halt       break              get no answer: the host shuts down too
@@ -152,7 +155,8 @@ func (c *Cluster) restart(n *Node, moved bool) {
 	}
 }
 
-// recycle swaps the address of n with the address of a node that does not run, if there is such a node.
+// recycle swaps the address of n with the address of a node that does not run, if there is such a
+// node.
 func (c *Cluster) recycle(n *Node) {
 	for _, other := range c.Nodes {
 		if !other.up && other != n {
@@ -164,7 +168,7 @@ func (c *Cluster) recycle(n *Node) {
 	}
 }
 
-// leaveTimeout is how long the process of a node that leaves waits for its core.
+// leaveTimeout is how long a leaving process waits for its leave to complete before it ends.
 const leaveTimeout = 5 * time.Second
 
 // leave lets n leave the cluster. Then its process ends.
@@ -194,7 +198,8 @@ func (c *Cluster) updateMeta(n *Node, size int) {
 	c.perform(n)
 }
 
-// watch lets n watch another node, and returns the function that ends the watch, or nil if n cannot watch.
+// watch makes n watch another node. It returns the function that ends the watch, or nil if n cannot
+// watch.
 func (c *Cluster) watch(n, other *Node) (stop func()) {
 	if !n.up {
 		return nil
@@ -208,7 +213,8 @@ func (c *Cluster) watch(n, other *Node) (stop func()) {
 	return func() { process.Unwatch(w) }
 }
 
-// accuse tells n that from suspects another node, or declares it dead, at an incarnation.
+// accuse delivers to n a suspect message about other, or a dead message if dead is true. The
+// message names from as its sender.
 func (c *Cluster) accuse(n, other *Node, incarnation uint32, from string, dead bool) {
 	m := swim.Message{Type: wire.TypeSuspect, Suspect: wire.Suspect{Incarnation: incarnation, Node: []byte(other.Name), From: []byte(from)}}
 	if dead {
@@ -228,7 +234,8 @@ func (c *Cluster) live() (nodes []*Node) {
 	return nodes
 }
 
-// liveAfter returns the next live node of n's cluster, or nil if no other node lives.
+// liveAfter returns the next running node of n's cluster that is not leaving, or nil if there is
+// none.
 func (c *Cluster) liveAfter(n *Node) *Node {
 	for i := 1; i < len(c.Nodes); i++ {
 		if other := c.Nodes[(n.i+i)%len(c.Nodes)]; other.up && !other.leaving && other.cluster == n.cluster {
@@ -238,8 +245,8 @@ func (c *Cluster) liveAfter(n *Node) *Node {
 	return nil
 }
 
-// named returns the node to which a name belongs in the cluster of n, or nil if a test has
-// invented the name.
+// named returns the node that has this name in the cluster of n, or nil if the name is not that of
+// a node.
 func (c *Cluster) named(n *Node, name string) *Node {
 	i, err := strconv.Atoi(name[1:])
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 // packetSize is how large a packet of several messages may be: Config.UDPBufferSize.
 const packetSize = 1400
 
-// sendDatagram frames a datagram and sends it, as the shell does. It returns false if the
-// host of n refuses to send.
+// sendDatagram encodes msgs as one packet and sends it, as internal/shell does. It returns false if
+// the send fails at the host of n.
 func (c *Cluster) sendDatagram(n *Node, d *swim.Datagram, msgs [][]byte) bool {
 	if n.mute {
 		return false

@@ -12,7 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// omitted lists the faults, and words of faults, that random cases leave out. -sim.without sets it.
+// omitted lists the faults, and the options of faults (Fault.Word), that random cases leave out.
+// The test flag -sim.without sets it.
 var omitted []string
 
 func leftOut(name string) bool { return slices.Contains(omitted, name) }
@@ -34,7 +35,7 @@ func RandomCase(seed uint64) *Case {
 	if c.Nodes >= 4 && rng.IntN(4) == 0 {
 		c.Clusters = 2
 	}
-	useDefaults := rng.IntN(3) == 0 // the settings are those that most users have
+	useDefaults := rng.IntN(3) == 0 // keep the default settings for failure detection
 	pick := func(name string, values ...string) {
 		if v := values[rng.IntN(len(values))]; v != "" && (!useDefaults || slices.Contains(harmlessSettings, name)) {
 			c.Settings[name] = v
@@ -64,7 +65,8 @@ func RandomCase(seed uint64) *Case {
 	for range 1 + rng.IntN(12) {
 		c.Faults = append(c.Faults, randomFault(rng, c))
 	}
-	pick("compare", "", "", "true") // without this setting, such small clusters exchange whole tables
+	// Without this setting, such small clusters would never use a delta sync.
+	pick("compare", "", "", "true")
 	if rng.IntN(8) == 0 && !leftOut("limit") {
 		c.Faults = append(c.Faults, randomLimit(rng, c))
 	}
@@ -72,7 +74,8 @@ func RandomCase(seed uint64) *Case {
 	return c
 }
 
-// randomMechanisms returns some mechanisms of the protocol, as a case switches them off.
+// randomMechanisms returns a random set of the protocol's mechanisms, as a value for the setting
+// "off".
 func randomMechanisms(rng *rand.Rand) string {
 	var names []string
 	bits := rng.IntN(1 << len(swim.Mechanisms()))
@@ -84,15 +87,15 @@ func randomMechanisms(rng *rand.Rand) string {
 	return strings.Join(names, ",")
 }
 
-// randomLimit returns a limit on processor time, between a twentieth and one and a half times what idle nodes
-// use. A case has one at most, because the end of one limit would end the others.
+// randomLimit returns a fault that limits the CPU time to 5 to 150 % of what idle nodes use. A case
+// has one at most, because the end of one limit would end the others.
 func randomLimit(rng *rand.Rand, c *Case) Fault {
 	at := time.Duration(rng.Int64N(int64(c.Ends / 2))).Truncate(time.Millisecond)
 	lasts := time.Duration(1+rng.IntN(int((c.Ends-at)/time.Second))) * time.Second
 	return Fault{At: at, Verb: "limit", Share: float64(2+rng.IntN(50)) / 100, Lasts: lasts}
 }
 
-// randomFault returns a fault that c may have, except a limit.
+// randomFault returns a random fault for c, of any kind except a CPU limit.
 func randomFault(rng *rand.Rand, c *Case) Fault {
 	verbs := slices.DeleteFunc(sortedKeys(faultVerbs), func(verb string) bool { return verb == "limit" || leftOut(verb) })
 	f := Fault{At: time.Duration(rng.Int64N(int64(c.Ends))).Truncate(time.Millisecond), Verb: verbs[rng.IntN(len(verbs))]}

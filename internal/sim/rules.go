@@ -12,12 +12,12 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The rules that hold after every step of every node, whatever the network does.
-// core.Core.CheckAt checks the rules about the inside of one core.
+// This file checks the rules that must hold after every step of every node, whatever the network
+// does. core.Core.CheckAt checks the invariants inside one core.
 
-// view is what a node believed about another node after a step.
+// view is what a node's member list said about another node after a step.
 type view struct {
-	step        uint32 // the last step after which the node was in the table
+	step        uint32 // the last step after which the node was in the list
 	incarnation uint32
 	addr        netip.AddrPort
 	gone        bool
@@ -57,8 +57,8 @@ func (c *Cluster) checkNode(n *Node) {
 	c.forgetSent(n)
 }
 
-// checkChange compares m, which is what n believes about other, with its view after the step
-// before. Then it renews that view.
+// checkChange compares m, the entry for other in the member list of n, with the same entry after
+// the previous step. Then it stores m for the next check.
 func (c *Cluster) checkChange(n, other *Node, m core.Member) {
 	addr := addrPort(&m.Node)
 	v := &n.views[other.i]
@@ -74,8 +74,8 @@ func (c *Cluster) checkChange(n, other *Node, m core.Member) {
 	*v = view{step: n.steps, incarnation: m.Incarnation, addr: addr, gone: m.Gone()}
 }
 
-// checkShown checks that the events and the roster of n agree with m, which is what n believes
-// about other.
+// checkShown checks that m, the entry for other in the core of n, agrees with what the program of n
+// sees: its events and its member list.
 func (c *Cluster) checkShown(n, other *Node, m core.Member) {
 	if n.joined[other.i] != m.Shown {
 		c.broken(n, "%s is %s but the last event said joined=%v", m.Name, m.State, n.joined[other.i])
@@ -90,7 +90,8 @@ func (c *Cluster) checkShown(n, other *Node, m core.Member) {
 	}
 }
 
-// merged reports whether a member of n's list is from another cluster, which breaks a rule.
+// merged reports whether m, a member in the list of n, is from another cluster. If so, it records a
+// violation.
 func (c *Cluster) merged(n *Node, m *swim.Record) bool {
 	if int(m.DCur) == n.cluster {
 		return false
@@ -99,8 +100,8 @@ func (c *Cluster) merged(n *Node, m *swim.Record) bool {
 	return true
 }
 
-// transmitLimit returns how often n may send an update. A node that has known more
-// members than now may still be sending older updates more often.
+// transmitLimit returns how often n may send an update. It uses the largest cluster that n has
+// known, because updates that were queued then keep their higher limit.
 func (n *Node) transmitLimit() int {
 	members := 0
 	for _, count := range n.Core.Counts() {
@@ -110,18 +111,21 @@ func (n *Node) transmitLimit() int {
 	return transmit.Limit(n.Params.RetransmitMult, n.largest)
 }
 
-// sentUpdate is how often a message has been sent while it was the queued update about a
+// sentUpdate counts how often a message has been sent while it was the queued update about a
 // member.
 type sentUpdate struct {
 	about  string
-	number uint64 // of the update in the queue; 0 until the end of the step
+	number uint64 // the update's number in the queue; 0 until the end of the step
 	times  int
 }
 
-// checkDatagram checks that no update is sent more often than the limit. An update that a node sends a member directly
-// does not count. That is an update about the receiver in a ping or an answer (the buddy system), and one about the
-// sender when it has found a lost member, refutes or leaves. Questions do not count either, nor do the verdicts at
-// the beginning of the acks that answer them, nor what a node passes on to the next member.
+// checkDatagram checks that no update is gossiped more often than the limit. It does not count
+// messages that a node sends to a member directly:
+//
+//   - an update about the receiver in a ping or an answer (Lifeguard's buddy system)
+//   - an update about the sender when it reconnects to a failed member, refutes or leaves
+//   - a message with a ping that asks about a member, and the dead messages at the start of the ack
+//   - a suspect or dead message that is forwarded to the next member
 func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	if n.isExempt(d, msgs) {
 		return
@@ -147,19 +151,20 @@ func (c *Cluster) checkDatagram(n *Node, d *swim.Datagram, msgs [][]byte) {
 	}
 }
 
-// isExempt reports whether no message of a datagram from n counts for checkDatagram.
+// isExempt reports whether checkDatagram ignores all messages of a datagram from n.
 func (n *Node) isExempt(d *swim.Datagram, msgs [][]byte) bool {
 	if len(msgs) == 2 && wire.Type(msgs[1][0]) == wire.TypePing {
-		return true // a question
+		return true // a message with a ping that asks about a member
 	}
 	first := wire.Type(msgs[0][0])
 	direct := !d.Gossip && d.Room == 0
 	if direct && (first == wire.TypeSuspect || first == wire.TypeDead) {
-		return true // passed on
+		return true // forwarded to the next member
 	}
 	to := n.Core.Member(d.To.Name)
 	toLeaver := to.Record != nil && to.State == swim.Left
-	return direct && first == wire.TypeAlive && toLeaver // newcomers, introduced to a member that leaves
+	// n sends the alive messages of new members directly to a member that is leaving.
+	return direct && first == wire.TypeAlive && toLeaver
 }
 
 // countSent counts a transmission of msg, which is an update about that member, against the limit.
@@ -171,7 +176,8 @@ func (c *Cluster) countSent(n *Node, about string, msg []byte) {
 	limit := n.transmitLimit()
 	m := n.Core.Member(about)
 	if number, transmits := m.Update(); s.number != number && c.isQueuedUpdate(m, string(msg)) {
-		limit += transmits // in this step it was sent for the last time, and queued again
+		// The same message was queued again in this step, so allow for its new transmissions.
+		limit += transmits
 	}
 	if s.times > limit {
 		c.broken(n, "sends %q the %d. time of %d", messageText(msg), s.times, limit)
@@ -184,8 +190,8 @@ func (c *Cluster) isQueuedUpdate(m core.Member, msg string) bool {
 	return string(c.text) == msg
 }
 
-// forgetSent stops counting messages that are not queued any longer. The same message may
-// be queued again later, and is counted anew then.
+// forgetSent stops counting messages that are no longer queued. If the same message is queued again
+// later, its count restarts.
 func (c *Cluster) forgetSent(n *Node) {
 	for msg, s := range n.timesSent {
 		m := n.Core.Member(s.about)
@@ -194,13 +200,13 @@ func (c *Cluster) forgetSent(n *Node) {
 			continue
 		}
 		if number, transmits := m.Update(); s.number != number {
-			// Some of the transmissions in this step may belong to the update before.
+			// Some of the transmissions in this step may belong to the previous update.
 			n.timesSent[msg] = sentUpdate{s.about, number, min(s.times, transmits)}
 		}
 	}
 }
 
-// longForm returns the alive message that a short record stands for, and any other message as it is.
+// longForm expands a short alive message to a full one. It returns any other message unchanged.
 func longForm(msg []byte) []byte {
 	var m wire.Alive
 	if wire.Type(msg[0]) != wire.TypeShortAlive || m.DecodeShort(msg[1:]) != nil {
@@ -229,11 +235,11 @@ func subject(msg []byte) (string, error) {
 	return "", nil
 }
 
-// joinTime is how long others may be mistaken about a node that has just started.
+// joinTime is how long other nodes may be wrong about a node that has just started.
 const joinTime = 15 * time.Second
 
-// harmless reports whether a fault must not hurt the nodes that it names. A rival restarts its node, but
-// checkDeath sees that in Node.began.
+// harmless reports whether a fault is no excuse for declaring its nodes dead. The fault "rival"
+// does restart its node, but checkDeath detects that by Node.began.
 func harmless(f *Fault) bool {
 	return slices.Contains([]string{"meta", "ping", "join", "accuse", "forge", "lie", "report", "rival", "reset"}, f.Verb)
 }
@@ -241,9 +247,9 @@ func harmless(f *Fault) bool {
 // harmlessSettings are the settings that do not make the detection of failures less accurate.
 var harmlessSettings = []string{"heal", "healfor", "pushpull", "reclaim", "usermessages", "streampings", "confirm", "wires", "restart", "compare"}
 
-// checkDeath is called when n reports other as gone. That breaks a rule if no fault concerns n or other; faults of
-// third nodes do not count. The rule does not apply while other does not list n at its address, because then other
-// has not joined yet, or the name of n belongs to another node.
+// checkDeath is called when n reports other as gone. That is a violation unless a recent fault
+// concerned n or other. The rule applies only if other lists n at its address. Otherwise other has
+// not joined yet, or the name of n belongs to another node.
 func (c *Cluster) checkDeath(run *Case, n, other *Node, reported *swim.Record) {
 	for name := range run.Settings {
 		if !slices.Contains(harmlessSettings, name) {

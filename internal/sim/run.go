@@ -15,18 +15,22 @@ type Result struct {
 	Err  error  // the first violation of a rule; nil if all rules held
 	Rule string // the name of that rule; has no meaning if Err is nil
 
-	Events     uint64
-	Lasted     time.Duration
-	Components int           // groups of nodes of one cluster that did not know each other after Healed
+	Events uint64
+	Lasted time.Duration
+	// Components is 1, plus the number of groups of nodes that were still cut off from their
+	// cluster when each group agreed.
+	Components int
 	Healed     time.Duration // from the end of the faults until each component agreed
 	Joined     time.Duration // from joining the components until all nodes agreed
-	Deaths     int           // NoticeLeave about a node that was running and not leaving
-	Hash       uint64        // of all events: two runs with the same hash are the same
+	Deaths     int           // how often a running node that was not leaving was reported gone
+	Hash       uint64        // hash of all events: two runs with the same hash are the same
 }
 
-// Run runs c until the first violation of a rule. trace may be nil.
+// Run runs c until the first violation of a rule. trace may be nil. After the faults have ended,
+// each component (a group of nodes that know each other) must agree on its members, and then the
+// whole cluster:
 //
-//	start ── faults ── Ends ── each component agrees ── and still does ── all agree ── rest
+//	start ── faults ── Ends ── each component agrees ── and still does ── all agree ── idle
 func (c *Case) Run(trace *Trace) (r Result) {
 	if trace == nil {
 		trace = new(Trace)
@@ -59,15 +63,16 @@ func (c *Case) Run(trace *Trace) (r Result) {
 }
 
 const (
-	// agreeLimit is how many push/pull intervals a component may take to agree after the faults have ended.
+	// agreeLimit is how many push/pull intervals a component may take to agree after the faults
+	// have ended.
 	agreeLimit = 20
 
-	// healLimit is how many heal intervals components may take to find each other.
+	// healLimit is how many times HealInterval separated groups of nodes may take to reconnect.
 	healLimit = 10
 )
 
-// checkRecovery checks the rules about a cluster whose faults have ended. It returns the name of a violated rule, and
-// the violation.
+// checkRecovery checks that a cluster recovers after its faults have ended. It returns the name of
+// a violated rule, and the violation.
 func (c *Case) checkRecovery(cluster *Cluster, p *swim.Params, r *Result) (rule string, err error) {
 	agree := func(limit time.Duration) bool {
 		return cluster.RunUntil(limit, p.ProbeInterval, func() bool { return cluster.Disagreement() == "" })
@@ -84,7 +89,8 @@ func (c *Case) checkRecovery(cluster *Cluster, p *swim.Params, r *Result) (rule 
 		}
 	}
 
-	// Below, each component joins the first one of its cluster.
+	// Find the components that are separate from the first one of their cluster. They are joined to
+	// it below.
 	components := cluster.components()
 	first := map[int]*Node{}
 	var apart []*Node
@@ -119,16 +125,17 @@ func (c *Case) checkRecovery(cluster *Cluster, p *swim.Params, r *Result) (rule 
 	return "quiet", cluster.checkRest()
 }
 
-// oldUpdateTime returns how long suspicions, final probes and old addresses from before the
-// end of the faults can still matter.
+// oldUpdateTime returns how long suspicions, final probes and old addresses can still have an
+// effect after the faults have ended.
 func oldUpdateTime(p *swim.Params, nodes int) time.Duration {
 	_, _, longest := p.SuspicionTimes(nodes)
 	return longest*(1+core.MaxSpared) + time.Duration(p.AwarenessMax)*p.ProbeInterval + p.GossipToDead + 10*time.Second
 }
 
-// heals reports whether components must find each other without a join: nodes look for lost
-// members, and none has forgotten them. A forged leave message that cannot be refuted during a
-// partition looks like a real one, and members that have left are not looked for.
+// heals reports whether components must find each other without a join. For that, nodes must
+// reconnect to failed members and not forget them, and no fault may end a process. Faults that
+// forge messages are excluded too: during a partition a forged leave cannot be refuted, and nodes
+// do not reconnect to members that have left.
 func (c *Case) heals(p *swim.Params) bool {
 	return p.HealInterval > 0 && c.Settings["healfor"] == "" &&
 		!slices.ContainsFunc(c.Faults, func(f Fault) bool {
@@ -136,10 +143,10 @@ func (c *Case) heals(p *swim.Params) bool {
 		})
 }
 
-// componentsDisagree is Disagreement within the components.
+// componentsDisagree is like Disagreement, but compares each node only with its own component.
 func (c *Cluster) componentsDisagree() string { return c.firstDisagreement(c.components()) }
 
-// checkRest returns an error if a node has not come to rest.
+// checkRest returns an error if a node still has work or an operation pending.
 func (c *Cluster) checkRest() error {
 	for _, n := range c.live() {
 		if err := n.Core.CheckRest(); err != nil {

@@ -23,14 +23,14 @@ type Search struct {
 
 	mu    sync.Mutex
 	began time.Time
-	twice int    // cases that ran twice
+	twice int    // how many cases ran twice
 	total Result // sums and maxima; Components counts the clusters that fell apart
 }
 
-// One of twiceEvery cases runs twice, to see that the traces are the same.
+// One in twiceEvery cases runs twice, to check that both runs have the same trace.
 const twiceEvery = 16
 
-// Run runs as many cases at a time as there are workers.
+// Run runs the cases, up to workers at a time.
 func (s *Search) Run(workers int) {
 	s.began = time.Now()
 	s.Seeds.Run(workers, s.try)
@@ -93,11 +93,11 @@ func (s *Search) String() string {
 		s.total.Deaths, s.total.Healed, s.total.Components, s.total.Joined, s.namesakes.Load())
 }
 
-// Explain says why c failed with the result r: with the smallest case that violates the
-// same rule, and the end of its trace. It runs c many times.
+// Explain describes why c failed with the result r. It shows the smallest case that violates the
+// same rule, and the end of that case's trace. It runs c many times.
 func (c *Case) Explain(r Result) string {
 	small := c
-	if r.Rule != "twice" { // no single fault causes that failure
+	if r.Rule != "twice" { // nondeterminism is not caused by a particular fault
 		small = c.Minimise(func(c *Case) bool {
 			again := c.Run(nil)
 			return again.Err != nil && again.Rule == r.Rule

@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Trace is what happened in a run: a hash of all events, and the last of them as lines.
+// Trace records a run: a hash of all its events, and the last events as lines of text.
 type Trace struct {
 	Keep  int // how many lines to keep
 	hash  uint64

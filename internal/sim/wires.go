@@ -8,16 +8,16 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// idleConn is one end of a wire. It is in Node.wires until the node closes it, or learns that it
-// has ended.
+// idleConn is one end of an idle TCP connection for crash detection (Config.Wires). It is in
+// Node.idleConns until the node closes it, or learns that it has ended.
 type idleConn struct {
 	node   *Node
-	id     swim.DialID     // in the core of node
-	key    uint64          // in simnet
-	other  *idleConn       // nil until the wire is accepted
-	ending swim.ConnEnding // what node will learn
+	id     swim.DialID     // its ID in the core of node
+	key    uint64          // its ID in simnet
+	other  *idleConn       // nil until the connection is accepted
+	ending swim.ConnEnding // how it has ended, once node learns of that
 	path   swim.ConnPath
-	proxy  bool // at the acceptor's end: the wire leads through the proxy of node
+	proxy  bool // accepting end only: a proxy is in front of node
 }
 
 func everyIdleConn(*idleConn) bool { return true }
@@ -29,11 +29,12 @@ func (c *Cluster) newIdleConn(n *Node, id swim.DialID) *idleConn {
 	return w
 }
 
-// acceptIdleConn asks the core of n about the wire of another node, and reports whether n answers with an ack.
+// acceptIdleConn offers another node's idle connection to the core of n, and reports whether n
+// answers with an ack.
 func (c *Cluster) acceptIdleConn(n *Node, opener *idleConn) bool {
 	from := opener.node
 	if !slices.Contains(from.idleConns, opener) {
-		return false // its process has ended
+		return false // the opener's process has ended
 	}
 	req := idleConnRequest(from, n)
 	id, path := n.Core.AcceptIdleConn(c.now(n), swim.Opener{Host: from.addr().Addr(), Marked: !n.proxied, SeesMarks: true}, &req)
@@ -52,7 +53,8 @@ func idleConnRequest(from, to *Node) wire.Ping {
 	}
 }
 
-// idleConnAnswered tells the opener of a wire whether it was answered in time.
+// idleConnAnswered reports to the opener of an idle connection whether its request was answered in
+// time.
 func (c *Cluster) idleConnAnswered(w *idleConn, answered bool) {
 	n := w.node
 	if !answered || !n.Core.IdleConnOpened(c.now(n), w.id, w.path) {
@@ -61,7 +63,8 @@ func (c *Cluster) idleConnAnswered(w *idleConn, answered bool) {
 	}
 }
 
-// closeIdleConns closes the wires of n that match. broken says that n sends no close notification.
+// closeIdleConns closes the matching idle connections of n. If broken is true, n sends no close
+// notification, as in a crash.
 func (c *Cluster) closeIdleConns(n *Node, broken bool, matches func(*idleConn) bool) {
 	how := swim.ConnLapsed
 	if broken {
@@ -75,8 +78,8 @@ func (c *Cluster) closeIdleConns(n *Node, broken bool, matches func(*idleConn) b
 	n.idleConns = slices.DeleteFunc(n.idleConns, matches)
 }
 
-// resetIdleConns breaks each wire of n with a probability, in the way that looks most like a crash: a proxy
-// that was not found closes both ends.
+// resetIdleConns breaks each idle connection of n with the probability share. It does so in the way
+// that looks most like a crash: an undetected proxy closes both ends.
 func (c *Cluster) resetIdleConns(n *Node, share float64) {
 	for _, w := range n.idleConns {
 		if w.other != nil && c.rng.Float64() < share {
@@ -86,7 +89,8 @@ func (c *Cluster) resetIdleConns(n *Node, share float64) {
 	}
 }
 
-// firewallResets resets each wire of n with a probability. If unseen is true, only the other ends get the resets.
+// firewallResets resets each idle connection of n with the probability share. If unseen is true,
+// only the other ends get the resets.
 func (c *Cluster) firewallResets(n *Node, share float64, unseen bool) {
 	for _, w := range n.idleConns {
 		if w.other == nil || c.rng.Float64() >= share {
@@ -101,8 +105,9 @@ func (c *Cluster) firewallResets(n *Node, share float64, unseen bool) {
 	}
 }
 
-// startProxy puts a proxy in front of n. The wires of n are reset, so that they are opened anew. When the
-// proxy dies, the wires that lead through it are closed.
+// startProxy puts a proxy in front of n, and resets the idle connections of n so that they are
+// opened again. The returned function kills the proxy, which closes the connections that pass
+// through it.
 func (c *Cluster) startProxy(n *Node) (die func()) {
 	n.proxied = true
 	c.firewallResets(n, 1, false)
@@ -117,7 +122,7 @@ func (c *Cluster) startProxy(n *Node) (die func()) {
 	}
 }
 
-// notifyEnd tells the node of w that its wire has ended.
+// notifyEnd lets the node of w learn that this connection has ended, and how.
 func (c *Cluster) notifyEnd(w *idleConn, how swim.ConnEnding) {
 	w.ending = how
 	if !c.Net.Close(w.other.node.i, w.node.i, w.key) {
@@ -125,8 +130,9 @@ func (c *Cluster) notifyEnd(w *idleConn, how swim.ConnEnding) {
 	}
 }
 
-// keepAliveFails ends a wire with its next keepalive, because its node has not noticed that the other end is gone.
-// If the other host runs again by then, it resets the wire. w may be nil.
+// keepAliveFails ends a connection at its next TCP keepalive, for a node that has not noticed that
+// the other end is gone. If the other host is running again by then, that host resets the
+// connection. w may be nil.
 func (c *Cluster) keepAliveFails(w *idleConn) {
 	if w == nil {
 		return
@@ -142,7 +148,8 @@ func (c *Cluster) keepAliveFails(w *idleConn) {
 	})
 }
 
-// idleConnClosed tells the core of n that a wire has ended, unless n has closed it meanwhile.
+// idleConnClosed reports to the core of n that an idle connection has ended, unless n has closed it
+// meanwhile.
 func (c *Cluster) idleConnClosed(n *Node, key uint64) {
 	if i := slices.IndexFunc(n.idleConns, func(w *idleConn) bool { return w.key == key }); i >= 0 {
 		n.Core.IdleConnEnded(c.now(n), n.idleConns[i].id, n.idleConns[i].ending)

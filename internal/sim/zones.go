@@ -7,7 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// setZones tells the core of n the zones of its members, as the shell does before each step of the timer.
+// setZones gives the core of n the zones of its members, as internal/shell does each time the timer
+// fires.
 func (c *Cluster) setZones(n *Node) {
 	if c.options.Zone == nil {
 		return
@@ -17,8 +18,9 @@ func (c *Cluster) setZones(n *Node) {
 	}
 }
 
-// zone returns Options.Zone for the setting zones=k. The zone of a member is the last byte of its address plus the
-// length of its metadata, modulo k. So an update can move a member to another zone.
+// zone returns Options.Zone for the setting zones=k. The zone of a member is the last byte of its
+// address plus the length of its metadata, modulo k. So an update can move a member to another
+// zone.
 func (c *Case) zone() func(*Node, *swim.Node) string {
 	zones, _ := strconv.Atoi(c.Settings["zones"])
 	if zones <= 0 {

@@ -7,9 +7,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Forge returns a random message that claims something false about a member: it accuses
-// the member in the name of from, forges its leave message, takes its name to the address of the
-// forger, changes its metadata, or answers a ping that was meant for it.
+// Forge returns a random forged message about the member victim. It is one of these: a suspect or
+// dead message in the name of from, the victim's leave message, an alive message with the forger's
+// address or with other metadata, or an ack with a random sequence number.
 func Forge(rng *rand.Rand, victim wire.Alive, from string, forger netip.AddrPort) []byte {
 	victim.Incarnation = []uint32{1, 2, 3, 10, 1 << 20}[rng.IntN(5)]
 	dead := wire.Dead{Incarnation: victim.Incarnation, Node: victim.Node, From: []byte(from)}
@@ -32,7 +32,8 @@ func Forge(rng *rand.Rand, victim wire.Alive, from string, forger netip.AddrPort
 	return wire.Ack{SeqNo: rng.Uint32()}.Append(nil)
 }
 
-// ForgeReport returns a ping in which the member liar says that the victim loses most packets.
+// ForgeReport returns a ping in which the member attacker claims that the victim loses most
+// packets.
 func ForgeReport(victim, attacker string, at netip.AddrPort) []byte {
 	report := wire.LossReport{Node: victim, By: attacker, Percent: 90}
 	return wire.Ping{SeqNo: 1, SourceNode: []byte(attacker), SourceAddr: at.Addr().AsSlice(), SourcePort: at.Port(), Loss: report.Encode()}.Append(nil)

@@ -19,11 +19,11 @@ import (
 //	15.324s pause n3 for=9.936s
 type Case struct {
 	Nodes    int
-	Clusters int // how many clusters share the network: nodes belong to them in turn
+	Clusters int // how many clusters share the network; nodes are assigned round-robin
 	Seed     uint64
 	Ends     time.Duration     // when all faults end
 	Loss     float64           // share of all packets that is lost until Ends
-	Settings map[string]string // the other settings of the first line, by name
+	Settings map[string]string // further name=value pairs of the first line
 	Faults   []Fault
 }
 
@@ -34,7 +34,7 @@ type Fault struct {
 	Verb  string
 	Nodes []int
 	By    time.Duration // a delay, or the jump of a clock
-	Share float64       // a share of packets; some verbs use it for a count or a rate
+	Share float64       // a share of packets; some faults use it for a count or a rate
 	Lasts time.Duration // 0: for ever
 	Word  string        // one of Language.Words, or empty
 }
@@ -50,11 +50,12 @@ func (f Fault) Directions() (in, out float64) {
 	return f.Share, f.Share
 }
 
-// Language says which cases a package can run.
+// Language lists the faults and settings that a package's cases may use.
 type Language struct {
-	Verbs    map[string]int                      // how many nodes each verb names; -1: any number
-	Words    []string                            // what Fault.Word can be
-	Settings map[string]func(value string) error // the names in Case.Settings; an error refuses the value
+	Verbs map[string]int // the faults, and how many nodes each names; -1: any
+	Words []string       // what Fault.Word can be
+	// Settings has a function for each name in Case.Settings, which validates the value.
+	Settings map[string]func(value string) error
 }
 
 // String returns c as Language.Parse reads it.
@@ -244,9 +245,9 @@ func (c *Case) Minimise(fails func(*Case) bool) *Case {
 	return &best
 }
 
-// CalmSince returns the end of the last fault that concerned one of these nodes. It returns 0
-// if there was no such fault, and now if a fault still lasts. A fault that names no node
-// concerns all nodes. Harmless faults do not count.
+// CalmSince returns when the last fault that concerned one of these nodes ended: 0 if there was
+// none, and now if one still lasts. It ignores faults for which harmless returns true. A fault
+// without a duration ends at once, and one that names no node concerns all.
 func (c *Case) CalmSince(now time.Duration, harmless func(*Fault) bool, nodes ...int) (since time.Duration) {
 	if c.Loss > 0 {
 		since = min(now, c.Ends)

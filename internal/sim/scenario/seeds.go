@@ -9,7 +9,7 @@ import (
 // cases have failed.
 type Seeds struct {
 	First uint64    // the first seed
-	Most  uint64    // the most seeds to hand out; 0: no limit
+	Most  uint64    // the maximum number of seeds; 0: no limit
 	Until time.Time // when to stop; zero: never
 
 	mu       sync.Mutex
@@ -19,9 +19,9 @@ type Seeds struct {
 
 const maxFailures = 3
 
-// SeedsFor returns the seeds that the flags of a test ask for. If minutes is positive, the
-// seeds count up from seed until that time has passed. Otherwise there is only seed, or the
-// seeds 1 to usual if seed is 0. If runs is positive, it replaces the limit on the number of seeds.
+// SeedsFor returns the seeds that the flags of a test ask for. If minutes is positive, the seeds
+// count up from seed until that time has passed. Otherwise there is only seed, or the seeds 1 to
+// defaultRuns if seed is 0. If runs is positive, it replaces the limit on the number of seeds.
 func SeedsFor(seed uint64, minutes float64, runs, defaultRuns uint64) *Seeds {
 	s := &Seeds{First: max(seed, 1), Most: defaultRuns}
 	switch {

@@ -2,30 +2,31 @@ package simnet
 
 import "time"
 
-// Nodes on one host may share a processor with a limit. Their events then wait in one queue, in the
-// order of their arrival. Each event that happens, and each message that is sent, keeps the processor
-// busy for its cost, divided by the limit.
+// Nodes on one host may share a limited CPU. Their events then wait in one queue, in the order of
+// their arrival. Each event that is handled, and each message that is sent, keeps the CPU busy for
+// its cost divided by the number of cores.
 
-// The costs, in time of one core. They fit 120 members in one Linux process, which take 4 % of a
-// core when idle, and send 1,000 packets a second on 5 % when overloaded.
+// The CPU time that each event costs on one core. The values are fitted to 120 real members in one
+// Linux process. Those use 4 % of a core when idle, and send 1,000 packets a second when overloaded
+// under a limit of 5 %.
 const (
 	wakeCost   = 20 * time.Microsecond
-	packetCost = 18 * time.Microsecond // for the sender, and again for the receiver
-	streamCost = 50 * time.Microsecond // the same for a request, a response or the end of a stream
-	byteCost   = 10 * time.Nanosecond  // the same for each byte
-	idleCost   = 80 * time.Microsecond // in addition if the processor was idle, because a thread must wake up
+	packetCost = 18 * time.Microsecond // to send a packet, and again to receive it
+	streamCost = 50 * time.Microsecond // to send or receive a request, response or end of a stream
+	byteCost   = 10 * time.Nanosecond  // extra for each byte that is sent or received
+	idleCost   = 80 * time.Microsecond // extra if the CPU was idle: a thread must wake up
 )
 
-// sharedCPU is the one processor that nodes can share.
+// sharedCPU is the one CPU that nodes can share.
 type sharedCPU struct {
-	cores   float64 // the limit
+	cores   float64 // how many cores it has, usually a fraction of one
 	free    int64   // when it can begin the next event
-	waiting []int32 // slots, in order
+	waiting []int32 // indexes in queue.bodies of the waiting events, in order
 	work    time.Duration
 }
 
-// LimitCPU lets these nodes share a number of cores, usually a small part of one. The call replaces the
-// last one. Other nodes compute in no time, and so do all if cores is 0.
+// LimitCPU makes these nodes share a number of cores, usually a small fraction of one. It replaces
+// the previous limit. Other nodes need no CPU time, and no node does if cores is 0.
 func (n *Network) LimitCPU(cores float64, nodes ...int) {
 	n.cpu.cores, n.cpu.free = cores, n.now
 	for i := range n.nodes {
@@ -39,10 +40,11 @@ func (n *Network) LimitCPU(cores float64, nodes ...int) {
 // Work returns how much time of one core the nodes under a limit have used so far.
 func (n *Network) Work() time.Duration { return n.cpu.work }
 
-// Waiting returns how many events wait for the processor.
+// Waiting returns how many events wait for the CPU.
 func (n *Network) Waiting() int { return len(n.cpu.waiting) }
 
-// charge keeps the processor busy because a node handles an event of this kind, or sends its message.
+// charge keeps the CPU busy for the time that a node needs to handle or send an event of this kind
+// and size.
 func (n *Network) charge(node int, kind Kind, size int) {
 	if kind == Mark || !n.nodes[node].limited {
 		return
@@ -64,7 +66,8 @@ func (n *Network) charge(node int, kind Kind, size int) {
 	p.free += int64(float64(cost) / p.cores)
 }
 
-// nextSlot moves the clock to the next event that need not wait any longer, and returns its slot.
+// nextSlot moves the clock to the next event that need not wait for the CPU any longer, and returns
+// its slot.
 func (n *Network) nextSlot() (slot int32, ok bool) {
 	p := &n.cpu
 	for {

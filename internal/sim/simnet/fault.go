@@ -59,9 +59,9 @@ func (n *Network) Pause(node int, timers bool) {
 	}
 }
 
-// SetBuffers sets how many packets to a paused node (inbox) and from it (outbox) can wait
-// before further ones are lost. For a program whose threads block in send, outbox is the
-// number of its threads.
+// SetBuffers sets how many packets can be queued to a paused node (inbox) and from it (outbox).
+// Further packets are lost. For a program whose threads block in send, outbox is the number of its
+// threads.
 func (n *Network) SetBuffers(inbox, outbox int) { n.holds = [2]int{inbox, outbox} }
 
 // Resume delivers and sends everything that Pause has held back, in order.
@@ -96,8 +96,8 @@ func (n *Network) Slow(node int, d Delay) {
 	nd.slowing = d != Delay{}
 }
 
-// JumpClock moves the node's clock. A clock that is moved back stands still until it has
-// caught up, because the clocks that programs measure with never run backwards.
+// JumpClock moves the node's clock. A clock that is moved back stands still until it has caught up,
+// because a monotonic clock never runs backwards.
 func (n *Network) JumpClock(node int, by time.Duration) {
 	nd := &n.nodes[node]
 	n.Clock(node)

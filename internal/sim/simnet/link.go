@@ -43,14 +43,15 @@ func (d Delay) draw(rng *rand.Rand) int64 {
 // Link describes one direction between two nodes. Shares are between 0 and 1. The zero
 // value is a perfect link without delay.
 type Link struct {
-	Latency   Delay
-	Loss      float64       // share of packets that are lost
-	NoPackets bool          // all packets are lost and streams are not, as behind a firewall that drops UDP
+	Latency Delay
+	Loss    float64 // share of packets that are lost
+	// NoPackets drops all packets but no streams, like a firewall that blocks UDP.
+	NoPackets bool
 	Duplicate float64       // share of packets that arrive twice, with separate delays
 	Reorder   float64       // share of packets that take up to ReorderBy longer
-	ReorderBy time.Duration // 0: ten times the typical latency
+	ReorderBy time.Duration // longest extra delay; 0: ten times the typical latency
 
-	packetLoss float64 // further loss that spares streams
+	packetLoss float64 // additional loss that does not affect streams
 }
 
 func (l *Link) reorderBy() int64 {
@@ -125,7 +126,7 @@ func (n *Network) plainLink(from, to int32) Link {
 // SetZone moves a node to a zone. Every node starts in zone 0.
 func (n *Network) SetZone(node, zone int) { n.nodes[node].zone = int32(zone) }
 
-// SetZoneLatency says by how much the default link is slower between zones.
+// SetZoneLatency sets the latency that is added to the default link between different zones.
 func (n *Network) SetZoneLatency(more time.Duration) { n.zoneLatency = more }
 
 // countBytes adds size bytes to the Load of the sender.
@@ -184,8 +185,8 @@ func (n *Network) SetBandwidth(node int, bytesPerSecond float64, backlog time.Du
 	nd.backlog = int64(backlog)
 }
 
-// serialize returns when a packet of size bytes that the node sends now has left the
-// node. ok is false if the node's queue is full.
+// serialize applies the node's bandwidth limit. It returns when a packet of size bytes that is sent
+// now will have left the node. ok is false if the node's send queue is full.
 func (n *Network) serialize(node int32, size int) (at int64, ok bool) {
 	nd := &n.nodes[node]
 	if nd.bandwidth <= 0 {

@@ -22,7 +22,7 @@ const (
 	Packet                       // a packet has arrived
 	Stream                       // a message of a stream has arrived
 	StreamFailed                 // a stream that Node opened was refused, reset or too slow
-	Closed                       // the other end of an idle stream was closed: see Close
+	Closed                       // Close has ended the other end of an idle stream
 	Mark                         // the time given to At has come; Node is -1
 )
 
@@ -32,7 +32,7 @@ type Event struct {
 	Node    int
 	From    int    // Packet and Stream: the sender
 	ID      uint64 // the id given to Open, Close or At
-	Refused bool   // StreamFailed: nothing listens at the port
+	Refused bool   // StreamFailed: the host or its firewall refused the connection
 	Payload []byte // Packet: valid until the next call of Next
 }
 
@@ -41,16 +41,16 @@ type Stats struct {
 	Events    uint64 // events delivered by Next
 	Sent      uint64
 	Delivered uint64
-	Lost      uint64 // by links, cuts and partitions
-	Overflow  uint64 // by full queues: bandwidth, paused nodes
-	Nobody    uint64 // no process listened at the address
+	Lost      uint64 // dropped by links, cuts and partitions
+	Overflow  uint64 // dropped by full queues: limited bandwidth, paused nodes
+	Nobody    uint64 // dropped because no process listened at the address
 }
 
 // Load is what a node has sent.
 type Load struct {
 	Packets, Bytes uint64
 	StreamBytes    uint64 // the part of Bytes that went on streams
-	FarBytes       uint64 // the part of Bytes that went to another zone: see SetZone
+	FarBytes       uint64 // the part of Bytes that went to another zone (SetZone)
 }
 
 const never = math.MaxInt64
@@ -61,7 +61,7 @@ const maxHeld = 4096
 
 type node struct {
 	down, paused, timersStop bool
-	limited                  bool // see LimitCPU
+	limited                  bool // the node runs on the shared CPU
 
 	port       Port
 	address    uint32 // increased by Restart with a new address
@@ -75,7 +75,7 @@ type node struct {
 	skew       int64 // the node's clock minus the true time
 	clock      int64 // the latest time that the node's clock has shown
 
-	inbox, outbox []int32 // slots held while paused, in order
+	inbox, outbox []int32 // slots of the events held back while paused, in order
 
 	slow     Delay // the node reads packets with this delay
 	slowing  bool
@@ -83,7 +83,7 @@ type node struct {
 
 	bandwidth float64
 	backlog   int64
-	sending   int64 // when the last packet has left
+	sending   int64 // when the last queued packet will have been sent
 
 	load Load
 }
@@ -98,11 +98,11 @@ type Network struct {
 	links map[pair]Link
 	cuts  map[pair]struct{}
 	open  map[uint64]streamEnd
-	holds [2]int // packets held at a paused node: inbox, outbox
-	last  int32  // slot whose payload the driver may still read; -1 none
+	holds [2]int // limits of a paused node's inbox and outbox
+	last  int32  // slot whose payload the driver may still read, or -1
 	stats Stats
 
-	zoneLatency time.Duration // see SetZoneLatency
+	zoneLatency time.Duration // extra latency between zones
 	cpu         sharedCPU
 }
 
@@ -140,7 +140,7 @@ func (n *Network) AddNode() int {
 
 func (n *Network) Len() int { return len(n.nodes) }
 
-// Now returns the true time. Clock returns the time of a node.
+// Now returns the true time, from which a node's own Clock may differ.
 func (n *Network) Now() time.Duration { return time.Duration(n.now) }
 
 func (n *Network) Stats() Stats { return n.stats }

@@ -1,25 +1,25 @@
 package simnet
 
-// body holds the data of an event. The slots of bodies are reused together with their
-// payload buffers, so that a running simulation allocates nothing.
+// body holds the data of an event. Its index in queue.bodies is called its slot. Slots are reused
+// together with their payload buffers, so that a running simulation allocates nothing.
 type body struct {
 	payload    []byte
 	id         uint64
 	node       int32 // where the event happens
 	from       int32
 	address    uint32 // packets: node's address when the packet was sent
-	generation uint32 // streams: node's life when the message was sent
+	generation uint32 // streams: node's generation when the message was sent
 	size       int32  // streams: bytes of the message
-	deadline   int64  // streams; of a Wake: when it was due
+	deadline   int64  // streams: the deadline; Wake: when it was due
 	kind       Kind
 	late       bool // the delay of Slow has been added already
 	opens      bool // streams: this message opens the stream
-	refused    bool // see Event
+	refused    bool // becomes Event.Refused
 }
 
-// key is the entry of an event in the heap. Keys are sorted by time and then by the order
-// in which they were scheduled. The low slotBits of order are the slot of the body; the
-// number above them is unique.
+// key is the entry of an event in the heap. Keys are sorted by time and then by the order in which
+// they were scheduled. The low slotBits bits of order are the slot of the body, and the bits above
+// them are a sequence number.
 type key struct {
 	at    int64
 	order uint64

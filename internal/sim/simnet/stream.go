@@ -14,7 +14,7 @@ import "time"
 //	  Stream, or StreamFailed
 const (
 	handshakeTimeout  = int64(time.Second)            // RFC 6298, section 2.1
-	retransmitTimeout = int64(200 * time.Millisecond) // the usual minimum
+	retransmitTimeout = int64(200 * time.Millisecond) // TCP's common minimum
 	segmentSize       = 1400                          // bytes
 	maxRetransmits    = 12                            // a 13th would be after any deadline
 	windowSize        = 10                            // segments sent at once
@@ -40,7 +40,8 @@ func (n *Network) Open(from, to int, id uint64, size int, deadline time.Duration
 	n.message(from, to, id, size, true, end.deadline)
 }
 
-// Respond sends a response of size bytes. The stream is then over for the listener.
+// Respond answers the request of a stream with size bytes. node is the listener, which gets no
+// further event for this stream.
 func (n *Network) Respond(node int, id uint64, size int) {
 	if end, ok := n.open[id]; ok && !n.nodes[node].down {
 		n.message(node, int(end.opener), id, size, false, end.deadline)
@@ -55,8 +56,8 @@ func (n *Network) Abort(node int, id uint64) {
 	}
 }
 
-// Close tells a node that the other end of an idle stream was closed or reset. The node gets a
-// Closed event with this id. Close returns false if that event cannot reach the node.
+// Close closes or resets an idle stream at the node from. The other end, to, gets a Closed event
+// with this id. Close returns false if that event cannot reach it.
 func (n *Network) Close(from, to int, id uint64) bool {
 	link := n.linkOf(int32(from), int32(to))
 	lost := n.retransmits(1, retransmitTimeout, link.Loss)
@@ -106,7 +107,8 @@ func (n *Network) message(from, to int, id uint64, size int, opens bool, deadlin
 	n.carry(slot)
 }
 
-// carry schedules the arrival of a stream's message, unless it comes after the deadline.
+// carry schedules the arrival of a stream's message, with the delays of the handshake and of
+// retransmissions. It drops a message that would arrive after the deadline.
 func (n *Network) carry(slot int32) {
 	b := &n.queue.bodies[slot]
 	size := int(b.size)
@@ -141,7 +143,7 @@ func (n *Network) carry(slot int32) {
 	n.queue.push(at, slot)
 }
 
-// retransmits returns how much time is lost before all packets have arrived. The first
+// retransmits returns the delay that retransmissions add until all packets have arrived. The first
 // retransmission comes after timeout, the next after twice as long, and so on.
 func (n *Network) retransmits(packets int, timeout int64, loss float64) (lost int64) {
 	if loss <= 0 {
@@ -164,7 +166,7 @@ func (n *Network) retransmits(packets int, timeout int64, loss float64) (lost in
 	return never / 4 // later than any deadline
 }
 
-// listening reports whether a process waits for the message of a stream that has arrived.
+// listening reports whether the process for which a stream's message is meant still waits for it.
 func (n *Network) listening(b *body) bool {
 	end, ok := n.open[b.id]
 	if !ok && !b.opens {
