@@ -1,9 +1,9 @@
-// Package backport stands in for two additions of Go 1.26, because this module asks only for Go 1.25.
+// Package backport provides two additions of Go 1.26, because this module requires only Go 1.25.
 package backport
 
 import "errors"
 
-// New is new(value).
+// New returns a pointer to a copy of value, like new(value) in Go 1.26.
 func New[T any](value T) *T { return &value }
 
 // AsType is errors.AsType.

@@ -33,9 +33,9 @@ func (q *Queue[T]) Next() time.Time {
 	return q.heap[0].at
 }
 
-// Set schedules the item for the time at, or for now if at has passed. If it is scheduled
-// already, Set moves it. So an item is never due before the call that set it, and an item
-// that is handled late shows that its owner was not running.
+// Set schedules or reschedules the item for the time at, or for now if at has passed. So an item is
+// never overdue when it is set, and an item that is handled late shows that the queue's owner was
+// not running.
 func (q *Queue[T]) Set(now time.Time, it *Item[T], at time.Time) {
 	if at.Before(now) {
 		at = now

@@ -1,5 +1,6 @@
-// Package earlysink installs a sink of go-metrics before package meter is initialized, for a test of meter.
-// Go initializes packages in the order of their paths, so this path must sort before that of meter.
+// Package earlysink installs a go-metrics sink before package meter is initialized, for a test of
+// meter. Go initializes packages in the order of their import paths, so this path must sort before
+// meter's.
 package earlysink
 
 import (

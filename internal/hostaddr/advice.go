@@ -2,8 +2,8 @@ package hostaddr
 
 import "fmt"
 
-// Advice ends an error about a host without a private address. It names the setting for the advertised address, and
-// a public address if the host has one.
+// Advice returns the hint for an error about a host without a private address. It names the setting
+// for the advertised address, and suggests a public address if the host has one.
 func Advice(setting string) string {
 	public, _ := Public()
 	for _, addr := range public {

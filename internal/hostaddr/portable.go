@@ -1,6 +1,7 @@
 //go:build js || android || aix
 
-// The versions of go-sockaddr that compile on these systems would raise a program's other dependencies.
+// These systems do without go-sockaddr, because the versions that compile on them would force
+// upgrades of a program's other dependencies.
 
 package hostaddr
 

@@ -18,10 +18,12 @@ var (
 	ErrHandshake      error = &reason.Error{Reason: reason.Handshake, Text: "the handshake failed"}
 )
 
-// ErrAlert stands for the TLS alert with which a dialer refuses this node's certificate. The alert gives no reason.
+// ErrAlert represents the TLS alert with which a dialer refuses this node's certificate. The alert
+// gives no reason.
 var ErrAlert = fmt.Errorf("%w: check its dates, authority and names; the log at the other end says which", ErrOwnCertificate)
 
-// ErrCrowded says that a connection is refused or ended because of a bound.
+// ErrCrowded says that a connection was refused or closed because a connection limit or the
+// handshake rate limit was reached.
 var ErrCrowded error = &reason.Error{Reason: reason.TooManyStreams, Text: "too many connections, in all or from that host; check who can reach the port"}
 
 var (
@@ -29,7 +31,8 @@ var (
 	errNoHello   = errors.New("the other end speaks another protocol")
 )
 
-// certResult says whether a node accepts a certificate, or why not. The numbers are on the wire.
+// certResult says whether a node accepts a certificate, or why not. The values are part of the wire
+// format.
 type certResult uint8
 
 const (
@@ -65,13 +68,13 @@ func certResultOf(err error) certResult {
 	return foreign
 }
 
-// refusal says why this node refuses a certificate. It matches ErrCertificate.
+// refusal is the error for a certificate that this node refuses. It matches ErrCertificate.
 type refusal struct {
 	result certResult
 	cause  error
 }
 
-// Error cuts the cause short, because it may quote a non-member's certificate.
+// Error truncates the cause, because the cause may quote a non-member's certificate.
 func (r *refusal) Error() string {
 	return fmt.Sprintf("%v: %v (%.200v)", ErrCertificate, r.result, r.cause)
 }

@@ -12,28 +12,30 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
-// The warning about a short-lived certificate begins when its lifetime, divided by one of these
-// numbers, is left.
+// The expiry warning for a short-lived certificate begins in the last third or sixth of its
+// lifetime.
 const (
 	// endingDivisor applies to a certificate that the program cannot renew.
 	endingDivisor = 3
 
-	// overdueDivisor applies to the others. Programs renew with a third or half of the lifetime
-	// left, and only the next handshake or reload shows whether they have.
+	// overdueDivisor applies to a certificate that the program can renew. Programs renew when a
+	// third or half of the lifetime is left, and this node sees the new certificate only at the
+	// next handshake or reload.
 	overdueDivisor = 6
 )
 
-// ownChain is the certificate that this node has shown last, followed by its authorities.
+// ownChain caches the certificate that this node presented last, followed by its authorities.
 type ownChain struct {
 	mu       sync.Mutex
 	chain    []*x509.Certificate
-	shown    []byte         // the certificates from which chain was made
-	roots    *x509.CertPool // and the authorities
+	shown    []byte         // the DER bytes from which chain was built
+	roots    *x509.CertPool // the authorities with which chain was built
 	early    bool           // the certificate was not valid yet, so chain lacks its authority
 	problems *problem.List  // nil before reportTo
 }
 
-// reportTo tells the node when its certificates expire. One that a callback supplies is known after the first handshake.
+// reportTo makes t report the expiry dates of this node's certificates to problems. A certificate
+// from a callback is known only after the first handshake.
 func (t *Trust) reportTo(problems *problem.List) {
 	t.own.mu.Lock()
 	t.own.problems = problems
@@ -45,7 +47,8 @@ func (t *Trust) reportTo(problems *problem.List) {
 	}
 }
 
-// recordingOwn wraps a callback that supplies this node's certificate.
+// recordingOwn wraps a callback that supplies this node's certificate, so that each result is
+// passed to recordOwn.
 func recordingOwn[Request any](t *Trust, get func(Request) (*tls.Certificate, error)) func(Request) (*tls.Certificate, error) {
 	return func(r Request) (*tls.Certificate, error) {
 		cert, err := get(r)
@@ -54,6 +57,7 @@ func recordingOwn[Request any](t *Trust, get func(Request) (*tls.Certificate, er
 	}
 }
 
+// recordOwn adds the expiry dates of cert and its authorities to the node's problem list.
 func (t *Trust) recordOwn(cert *tls.Certificate) {
 	now := t.conf.Time()
 	own := &t.own
@@ -85,7 +89,8 @@ func (t *Trust) recordOwn(cert *tls.Certificate) {
 	}
 }
 
-// chainOf returns the verified chain that lasts longest, or the certificates as they are shown.
+// chainOf returns the verified chain that expires last. If none can be verified, it returns the
+// certificates in der.
 func chainOf(der []byte, roots *x509.CertPool, now time.Time) []*x509.Certificate {
 	shown, _ := x509.ParseCertificates(der)
 	if len(shown) == 0 || roots == nil {

@@ -19,10 +19,10 @@ import (
 	"github.com/swimguard/memberlist/internal/streamlimit"
 )
 
-// Guest is a connection that another host has dialed.
+// Guest is an inbound connection: one that another host has dialed.
 type Guest struct {
-	// Context ends when the transport must close the connection: its time is over, another
-	// connection needs its place, or the Hub shuts down.
+	// Context ends when the transport must close the connection: its time is over, it is evicted
+	// for a newer connection, or the Hub shuts down.
 	Context context.Context
 
 	hub    *Hub
@@ -30,11 +30,12 @@ type Guest struct {
 	host   netip.Addr
 	cancel context.CancelCauseFunc
 	timer  *time.Timer
-	set    *connSet       // guests.mu guards it
-	source netip.AddrPort // of its packets: the host of remote, and the port in the hello
+	set    *connSet       // the set that holds g; inboundConns.mu guards it
+	source netip.AddrPort // source of its packets: remote's host and the port in the hello
 }
 
-// Arrive gives a new connection a place, and HandshakeTimeout. The caller must call Leave.
+// Arrive registers a new inbound connection, which has HandshakeTimeout to finish its handshake.
+// The caller must call Leave.
 func (h *Hub) Arrive(remote net.Addr) *Guest {
 	g := &Guest{hub: h, remote: remote, host: streamlimit.HostOf(AddrPort(remote).Addr())}
 	g.Context, g.cancel = context.WithCancelCause(h.Running)
@@ -43,7 +44,7 @@ func (h *Hub) Arrive(remote net.Addr) *Guest {
 	return g
 }
 
-// Known reports whether a connection for packets from the same host has been admitted.
+// Known reports whether g's host already has an accepted connection for packets.
 func (g *Guest) Known() bool {
 	all := &g.hub.inbound
 	all.mu.Lock()
@@ -51,7 +52,8 @@ func (g *Guest) Known() bool {
 	return all.admitted.byHost[g.host] > 0
 }
 
-// Pace counts a TLS handshake. It returns ErrCrowded if the host has begun too many without success.
+// Pace applies the rate limit for TLS handshakes. It returns ErrCrowded if g's host has begun too
+// many handshakes without success.
 func (g *Guest) Pace() error {
 	if !g.Known() && !g.hub.inbound.allows(g.host) {
 		return ErrCrowded
@@ -59,20 +61,20 @@ func (g *Guest) Pace() error {
 	return nil
 }
 
-// Leave gives the place back, and ends Context.
+// Leave frees the connection's slot and ends Context.
 func (g *Guest) Leave() {
 	g.cancel(nil)
 	g.timer.Stop()
 	g.hub.inbound.move(g, nil)
 }
 
-// Fail counts and logs that err has ended the handshake.
+// Fail counts and logs a handshake that has failed with err.
 func (g *Guest) Fail(err error) {
 	g.hub.report(g.remote, HandshakeError(cmp.Or(context.Cause(g.Context), err)))
 }
 
-// Greet reads the hello, verifies the certificate in peer, and answers. Nothing else that the
-// connection brings may be used unless ok is true. Greet reports its failures.
+// Greet reads the dialer's hello, verifies the certificate in peer, and sends the answer. The
+// caller may use further data from conn only if ok is true. Greet counts and logs its own failures.
 func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bool) {
 	h, valid := g.hub, maxAge
 	hello, name, err := readHello(conn)
@@ -83,14 +85,15 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 		g.Fail(err)
 		if r, ok := backport.AsType[*refusal](err); ok {
 			writeHeader(conn, answer{Result: r.result}, "")
-			conn.Read(make([]byte, 1)) // until the dialer closes, because QUIC sends nothing after Close
+			// Wait until the dialer closes, because QUIC would drop the unsent answer on Close.
+			conn.Read(make([]byte, 1))
 		}
 		return 0, false
 	}
 	g.source = netip.AddrPortFrom(AddrPort(g.remote).Addr(), hello.Port)
 	h.inbound.resetLimiter(g.host)
 	h.links.retireStale(g.source.String(), hello.Process)
-	valid = min(valid, maxAge-rand.N(maxAge/4)) // so that not all connections end at the same time
+	valid = min(valid, maxAge-rand.N(maxAge/4)) // so that connections do not end together
 	if hello.Kind == KindPackets {
 		h.inbound.move(g, &h.inbound.admitted)
 		g.timer.Reset(valid + Grace)
@@ -129,7 +132,8 @@ func (g *Guest) Receive(conn net.Conn) {
 	}
 }
 
-// readPacket reads n bytes. Its memory grows with the bytes that have arrived, because without TLS a non-member chooses n.
+// readPacket reads n bytes. It grows the buffer only as the bytes arrive, because without TLS a
+// non-member can choose n.
 func readPacket(r io.Reader, n int) (b []byte, err error) {
 	const first = 2 << 10 // holds an ordinary packet
 	for len(b) < n && err == nil {
@@ -140,7 +144,7 @@ func readPacket(r io.Reader, n int) (b []byte, err error) {
 	return b, err
 }
 
-// Deliver gives a packet of this guest to the library.
+// Deliver passes a packet that arrived on this connection to the library.
 func (g *Guest) Deliver(b []byte) {
 	from := g.remote
 	if g.source.IsValid() {

@@ -1,5 +1,9 @@
 package hub
 
+// Anybody who can reach the port can open connections and begin TLS handshakes. This file keeps
+// that from using up memory and CPU time, or from locking members out: it bounds the inbound
+// connections, and rate-limits the handshakes of each host.
+
 import (
 	"net/netip"
 	"slices"
@@ -10,25 +14,26 @@ import (
 )
 
 const (
-	// maxWaiting bounds the connections in their handshake, and maxAdmitted those that bring
-	// packets. The library bounds streams.
+	// maxWaiting bounds the inbound connections that are still in their handshake, and maxAdmitted
+	// the accepted ones that carry packets. Streams have their own limits in the library.
 	maxWaiting  = 512
 	maxAdmitted = 4096
 
-	// connsPerMember is how many connections a member may need at once. A full room does not single out
-	// a host with no more than that.
+	// connsPerMember is how many connections one member may need at once. A full connSet evicts its
+	// oldest connection, unless some host has more than this many.
 	connsPerMember = 8
 
-	// A host from which no packets come may begin a handshake every handshakeInterval, and
-	// handshakeBurst at once. So a non-member's host takes about 2 % of a processor, and ten times as much with P-521.
+	// A host without an accepted connection may begin handshakeBurst handshakes at once, and then
+	// one every handshakeInterval. So a non-member's host can use about 2 % of a CPU, or ten times
+	// as much with P-521 keys.
 	handshakeInterval = 50 * time.Millisecond
 	handshakeBurst    = 256
 
-	// maxLimitedHosts bounds the hosts whose pace is remembered.
+	// maxLimitedHosts bounds the hosts that have a handshake rate limiter.
 	maxLimitedHosts = 4096
 )
 
-// inboundConns bounds the connections that others have dialed.
+// inboundConns tracks and bounds the connections that other hosts have dialed.
 type inboundConns struct {
 	mu                sync.Mutex
 	waiting, admitted connSet
@@ -56,14 +61,14 @@ func (all *inboundConns) allows(host netip.Addr) bool {
 	return ok
 }
 
-// resetLimiter forgets the handshakes of a host, because one has succeeded.
+// resetLimiter resets the rate limit of a host after one of its handshakes has succeeded.
 func (all *inboundConns) resetLimiter(host netip.Addr) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	delete(all.limiters, host)
 }
 
-// move takes g out of its room, and puts it into another unless that is nil.
+// move takes g out of its present set, and adds it to another set unless that is nil.
 func (all *inboundConns) move(g *Guest, to *connSet) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -75,8 +80,9 @@ func (all *inboundConns) move(g *Guest, to *connSet) {
 	}
 }
 
-// connSet holds a bounded number of guests. A full room ends the oldest guest of the host that has
-// the most. It never refuses the newest, because then idle connections could keep members out.
+// connSet is a bounded set of inbound connections. When it is full, a new connection evicts the
+// oldest one of the host that has the most. The new connection is never refused, because idle
+// connections could then keep members out.
 type connSet struct {
 	size   int
 	conns  []*Guest // oldest first

@@ -15,11 +15,12 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Every connection begins with a hello and its answer. Only the answer shows that a member is at
-// the other end, because a proxy may accept connections that it cannot complete.
+// Magic begins the hello and its answer, which are the first messages on every connection. Only the
+// answer proves that a member is at the other end, because a proxy may accept connections that it
+// cannot complete.
 //
 //	dialer:    magic[3] kind[1] process[8] port[2] length[2] name
-//	listener:  magic[3] verdict[1] process[8] seconds[2]
+//	listener:  magic[3] result[1] process[8] seconds[2]
 //
 // Numbers are big-endian.
 const Magic = "ML\x01"
@@ -28,21 +29,21 @@ const Magic = "ML\x01"
 type Kind byte
 
 const (
-	KindPackets Kind = 'P' // see link.send
+	KindPackets Kind = 'P' // packets, framed by link.send
 	KindStream  Kind = 'S' // one stream of the library
 )
 
 type hello struct {
 	Kind    Kind
 	Process uint64
-	Port    uint16 // that the dialer advertises
+	Port    uint16 // the port that the dialer advertises
 	NameLen uint16
 }
 
 type answer struct {
 	Result  certResult
 	Process uint64
-	Seconds uint16 // how long the dialer may send packets; no date, because clocks differ
+	Seconds uint16 // how long the dialer may send packets; a duration, because clocks differ
 }
 
 func writeHeader(w io.Writer, header any, name string) error {
@@ -81,8 +82,8 @@ func (h *Hub) Connect(ctx context.Context, to memberlist.Address) (net.Conn, err
 	return conn, err
 }
 
-// connect dials and says hello. It logs and counts a refusal, but not silence or a closed port, because
-// probes report those.
+// connect dials and exchanges the hello. It logs and counts a refusal, but not a timeout or a
+// closed port, because failed probes already report those.
 func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (conn net.Conn, reply answer, err error) {
 	if err := h.bridge.Check(to.Addr); err != nil {
 		return nil, answer{}, err
@@ -112,7 +113,7 @@ func (h *Hub) connect(ctx context.Context, to memberlist.Address, kind Kind) (co
 	return nil, answer{}, err
 }
 
-// sayHello closes conn if it fails.
+// sayHello sends the hello and reads the answer. It closes conn on any error.
 func (h *Hub) sayHello(ctx context.Context, conn net.Conn, kind Kind) (a answer, err error) {
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	name := h.owner.Load().name
@@ -133,5 +134,6 @@ func (h *Hub) sayHello(ctx context.Context, conn net.Conn, kind Kind) (a answer,
 	return a, nil
 }
 
-// seconds rounds up, so that a certificate's last second does not cost a handshake for each packet.
+// seconds converts d to seconds. It rounds up, because otherwise each packet in a certificate's
+// last second would need a new handshake.
 func seconds(d time.Duration) uint16 { return uint16((d + time.Second - 1) / time.Second) }

@@ -1,10 +1,11 @@
-// Package hub carries the packets of tlstransport and quictransport over connections whose two
-// ends have checked each other's certificates.
+// Package hub carries the packets of tlstransport and quictransport over connections whose two ends
+// have checked each other's certificates.
 //
-//	Write → link (link.go) → Connect ── hello.go ──► Arrive (guest.go) → Greet → Receive → Packets
+//	Write → link (link.go) → connect ── hello.go ──► Arrive (guest.go) → Greet → Receive → Packets
 //
-// A connection carries packets only from the node that has dialed it. So a packet goes only to
-// the process that listens at its address, whatever other nodes say about themselves.
+// A connection carries packets in one direction only, from the node that has dialed it. So a packet
+// always goes to the process that listens at its address, and no node can attract packets by
+// claiming another node's address.
 package hub
 
 import (
@@ -30,28 +31,33 @@ import (
 )
 
 const (
-	// HandshakeTimeout is how long a new connection may take until the hello is answered.
+	// HandshakeTimeout limits the time from opening a connection to the answer to its hello.
 	HandshakeTimeout = 5 * time.Second
 
-	// IdleTimeout ends a connection without packets. Among n members a node probes each one every
-	// n seconds. So a cluster of up to 600 keeps its connections, and pings wait for no handshake.
+	// IdleTimeout closes a connection that has carried no packet for this long. With n members, a
+	// node probes each one every n seconds. So a cluster of up to 600 members keeps its connections
+	// open, and pings need not wait for a handshake.
 	IdleTimeout = 10 * time.Minute
 
-	// maxAge ends every connection for packets, so that certificates are checked again.
+	// maxAge is the longest lifetime of a connection for packets. Redialing checks the certificates
+	// again.
 	maxAge = time.Hour
 
-	// Grace is how long a connection stays open after its time is over, so that packets and streams can finish.
+	// Grace is how long an expired connection stays open, so that its packets and streams can
+	// finish.
 	Grace = 10 * time.Second
 
-	// flushTimeout is how long Shutdown waits for the last packets, which often hold a leave message.
+	// flushTimeout is how long Shutdown waits for the last packets, which often hold a leave
+	// message.
 	flushTimeout = 500 * time.Millisecond
 
-	// packetQueue is how many received packets wait for the library. When it is full, connections are not read.
+	// packetQueue is how many received packets may wait for the library. While the queue is full,
+	// the connections are not read.
 	packetQueue = 64
 )
 
-// Dialer opens a connection and makes the handshake of TLS, unless conf is nil. Close of the
-// result must not block, and must end the whole connection.
+// Dialer opens a connection and, unless conf is nil, performs the TLS handshake. The Close method
+// of the result must not block, and must close the whole connection.
 type Dialer func(ctx context.Context, addr string, conf *tls.Config) (net.Conn, error)
 
 // Hub holds the connections of one transport.
@@ -62,7 +68,7 @@ type Hub struct {
 
 	trust   *Trust // nil: no TLS
 	dial    Dialer
-	process uint64 // random; tells other nodes that this one has restarted
+	process uint64 // a random ID, by which other nodes notice a restart of this one
 	port    atomic.Uint32
 	owner   atomic.Pointer[owner]
 	bridge  sockets.Bridge
@@ -75,7 +81,7 @@ type Hub struct {
 	done       chan struct{}
 }
 
-// owner is the Memberlist that uses the transport.
+// owner has the name, log and meter of the Memberlist that uses the transport.
 type owner struct {
 	name  string
 	log   *logs.Logger
@@ -97,7 +103,7 @@ func New(trust *Trust, dial Dialer) *Hub {
 	h.Running, h.stop = context.WithCancel(context.Background())
 	h.Attach("", logs.New(nil, nil, nil), meter.New(nil))
 	if trust != nil && trust.files != nil {
-		go h.reloadLoop() // Shutdown ends it but does not wait, because a read can hang
+		go h.reloadLoop() // Shutdown ends it, but does not wait: reading a file can hang
 	}
 	return h
 }
@@ -114,8 +120,9 @@ func (h *Hub) Attach(name string, log *logs.Logger, meter *meter.Meter) {
 // Log returns the log of the Memberlist, or standard error before Attach.
 func (h *Hub) Log() *logs.Logger { return h.owner.Load().log }
 
-// report counts and logs a connection that one of its ends has refused. Certificates have a log
-// line of their own, because each line has a rate limit, and port scanners use up that of HandshakeFailed.
+// report counts and logs a connection that either end has refused. Certificate errors use a
+// separate log line, because each line has its own rate limit and port scanners use up the limit of
+// HandshakeFailed.
 func (h *Hub) report(addr any, err error) {
 	e, refused := backport.AsType[*reason.Error](err)
 	if !refused || h.closing.Load() {
@@ -132,7 +139,8 @@ func (h *Hub) report(addr any, err error) {
 // SetPort sets the port that other nodes see as the source of this node's packets.
 func (h *Hub) SetPort(port int) { h.port.Store(uint32(port)) }
 
-// Advertise is FinalAdvertiseAddr for a transport that listens at bound, which may be invalid.
+// Advertise implements FinalAdvertiseAddr for a transport that listens at bound. bound may be the
+// zero value.
 func (h *Hub) Advertise(bound netip.AddrPort, ip string, port int) (net.IP, int, error) {
 	var chosen netip.Addr
 	if ip == "" && bound.IsValid() {
@@ -166,7 +174,7 @@ func AddrPort(addr net.Addr) netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 }
 
-// Within returns a context that ends with Shutdown, and after timeout unless that is zero.
+// Within returns a context that ends at Shutdown or after timeout. A zero timeout means none.
 func (h *Hub) Within(timeout time.Duration) (context.Context, context.CancelFunc) {
 	if timeout == 0 {
 		return context.WithCancel(h.Running)
@@ -191,8 +199,8 @@ func (h *Hub) Offer(ctx context.Context, stream net.Conn) {
 	}
 }
 
-// Go runs f on a goroutine for which Shutdown waits, so f must return when Running ends. After
-// that Go returns false, and does not call f.
+// Go runs f on a new goroutine. Shutdown waits for it, so f must return when Running ends. Once
+// Shutdown is waiting, Go returns false and does not call f.
 func (h *Hub) Go(f func()) bool {
 	if !h.goroutines.Enter() {
 		return false
@@ -204,8 +212,8 @@ func (h *Hub) Go(f func()) bool {
 	return true
 }
 
-// Shutdown sends the packets that wait, calls stopAccepting, and closes all connections. A second
-// call only waits for the first.
+// Shutdown sends the queued packets, closes all connections and calls stopAccepting. A second call
+// only waits for the first.
 func (h *Hub) Shutdown(stopAccepting func() error) error {
 	if h.closing.Swap(true) {
 		<-h.done

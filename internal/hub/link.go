@@ -15,36 +15,39 @@ const (
 	// redialDelay is the time between a failed dial and the next one to the same address.
 	redialDelay = time.Second
 
-	// receiptTimeout ends a connection whose other end does not confirm packets. TCP would try for
-	// a quarter of an hour, with pauses of up to two minutes. 3 s is below the shortest default suspicion on a LAN (4 s).
+	// receiptTimeout is how long a link waits for a receipt, a byte with which the other end
+	// confirms packets, before it closes the connection. TCP alone would retransmit for a quarter
+	// of an hour, at intervals of up to two minutes. 3 s is below the shortest default suspicion
+	// timeout on a LAN (4 s).
 	receiptTimeout = 3 * time.Second
 
-	// A link asks for a receipt after every receiptBytes or sooner, so that a slow
-	// connection does not look dead.
+	// receiptBytes is about the most that a link sends between two requests for a receipt, so that
+	// a slow connection does not look dead.
 	receiptBytes = 16 << 10
 )
 
-// link is one connection that this node dials for packets. When it ends, the next packet starts another.
+// link is an outbound connection for packets, with its queue. After a link has ended, the next
+// packet to its address starts a new one.
 type link struct {
 	hub    *Hub
 	to     memberlist.Address
-	ctx    context.Context // its end closes the connection
+	ctx    context.Context // cancelling it closes the connection
 	cancel context.CancelFunc
 	woken  chan struct{}
 	dialed chan struct{} // closed when conn or err is set
-	busy   wait.Gate     // counts missing receipts, and streams: see Borrow
+	busy   wait.Gate     // entered while receipts are missing, and by each Borrow
 
 	// links.mu guards these.
 	conn    net.Conn
 	err     error
-	process uint64 // at the other end
+	process uint64 // the Hub.process of the other end
 	queue   [][]byte
-	queued  int // bytes
+	queued  int // bytes in queue, with packetCost for each packet
 	used    time.Time
 	retired bool
 
 	mu      sync.Mutex // guards missing and the read deadline
-	missing int        // receipts
+	missing int        // receipts that were requested and have not arrived
 }
 
 func newLink(h *Hub, to memberlist.Address) *link {
@@ -60,7 +63,8 @@ func (l *link) wake() {
 	}
 }
 
-// run dials, sends and closes. Packets that wait when the connection fails are lost.
+// run dials, sends packets until the link is retired, and closes the connection. If the connection
+// fails, the queued packets are lost.
 func (l *link) run() {
 	all := &l.hub.links
 	defer l.cancel()
@@ -94,7 +98,8 @@ func (l *link) run() {
 	}
 }
 
-// sendLoop returns nil when the link is retired and has sent all its packets.
+// sendLoop sends the queued packets. It retires the link at deadline or after IdleTimeout, and
+// returns nil once a retired link has sent everything.
 func (l *link) sendLoop(deadline time.Time) error {
 	timer := time.NewTimer(IdleTimeout)
 	defer timer.Stop()
@@ -112,19 +117,20 @@ func (l *link) sendLoop(deadline time.Time) error {
 		if last && len(packets) == 0 {
 			return nil
 		}
-		// Without packets, send only asks for a receipt. So a stream finds a dead connection too.
+		// Even without packets, send asks for a receipt. So opening a QUIC stream (Borrow) also
+		// detects a dead connection.
 		if err := l.send(packets); err != nil || last {
 			return err
 		}
 	}
 }
 
-// send writes each packet behind its length[2], or as a datagram of QUIC if it fits into one. Then
-// it writes the length 0, which the other end answers with a receipt of one byte.
+// send writes each packet with a two-byte length prefix, or as a QUIC datagram if it fits into one.
+// After each batch it writes the length 0, which the other end answers with a one-byte receipt.
 func (l *link) send(packets [][]byte) error {
 	datagrams, _ := l.conn.(interface{ SendDatagram([]byte) error })
 	for {
-		l.expectReceipt() // first, because receiptLoop ends a write that blocks
+		l.expectReceipt() // before the write, so that the receipt timeout can end a blocked write
 		var b []byte
 		for size := 0; len(packets) > 0 && size < receiptBytes; packets = packets[1:] {
 			p := packets[0]
@@ -149,7 +155,8 @@ func (l *link) expectReceipt() {
 	}
 }
 
-// receiptLoop ends the link when the connection ends, or a receipt is late or was not asked for.
+// receiptLoop reads receipts. It ends the link if the connection closes, or if a receipt is late or
+// unexpected.
 func (l *link) receiptLoop() {
 	defer l.cancel()
 	b := make([]byte, 16)

@@ -13,28 +13,31 @@ import (
 )
 
 const (
-	// maxLinks bounds the links. Beyond it, each new link closes an old one: see leastNeeded. It bounds the retired links too.
+	// maxLinks bounds the active links and, separately, the retired ones. At the limit, each new
+	// link closes an old one.
 	maxLinks = 4096
 
-	// Bounds on the bytes that wait for one link and for all. A link with less than queueReserve
-	// always takes a packet, so that members that do not read cannot block the pings to other members.
+	// queueBytes bounds the queue of one link, and allQueueBytes all queues together. A link with
+	// less than queueReserve bytes queued always accepts a packet, so that members that do not read
+	// cannot block the pings to other members.
 	queueBytes    = 512 << 10
 	allQueueBytes = 32 << 20
 	queueReserve  = 4 << 10
 
-	// packetCost is what a waiting packet takes in memory besides its bytes.
+	// packetCost is the memory overhead of a queued packet, in bytes.
 	packetCost = 64
 )
 
-// links holds the link that takes the packets for each address.
+// links holds the active link for each address, and the retired links, which take no new packets.
 type links struct {
-	mu        sync.Mutex // guards the links' fields too
+	mu        sync.Mutex // also guards most fields of each link
 	byAddress map[memberlist.Address]*link
 	retired   map[*link]bool // retired links that have not ended yet
-	queued    int            // bytes
+	queued    int            // bytes in the queues of all links
 }
 
-// Write queues a packet, and never blocks. For redialDelay after a failed dial it returns that error.
+// Write queues a packet, and never blocks. After a failed dial to the address, it returns the
+// dial's error until redialDelay has passed.
 func (h *Hub) Write(b []byte, to memberlist.Address) (time.Time, error) {
 	if len(b) > math.MaxUint16 {
 		return time.Time{}, fmt.Errorf("%w: %d bytes, at most %d", memberlist.ErrMessageTooLarge, len(b), math.MaxUint16)
@@ -52,7 +55,7 @@ func (h *Hub) Write(b []byte, to memberlist.Address) (time.Time, error) {
 	}
 	if len(b) > 0 { // length 0 would ask for a receipt
 		if l.queued > 0 && len(b) < queueReserve/8 {
-			b = slices.Clone(b) // a short packet may keep a much larger block alive
+			b = slices.Clone(b) // lets the caller's buffer, which may be much larger, be freed
 		}
 		l.queue = append(l.queue, b)
 		l.queued += cost
@@ -62,11 +65,12 @@ func (h *Hub) Write(b []byte, to memberlist.Address) (time.Time, error) {
 }
 
 // Borrow returns the connection that carries the packets to a node, so that QUIC can open a stream
-// in it. A link whose time is over waits up to Grace for the call of release.
+// on it. If the link expires meanwhile, it stays open until release is called, but at most for
+// Grace.
 func (h *Hub) Borrow(ctx context.Context, to memberlist.Address) (conn net.Conn, release func(), err error) {
 	h.links.mu.Lock()
 	l, err := h.linkTo(to)
-	if l != nil && err != nil { // a stream does not wait for the end of redialDelay
+	if l != nil && err != nil { // a stream redials at once, without waiting for redialDelay
 		h.links.retire(l)
 		l, err = h.linkTo(to)
 	}
@@ -115,8 +119,8 @@ func (h *Hub) linkTo(to memberlist.Address) (*link, error) {
 	return l, l.err
 }
 
-// leastNeeded returns the link that has been unused for longest. Links without a connection come
-// first, so that invented addresses do not displace members. mu must be held.
+// leastNeeded picks the link to evict: the one unused for longest. It prefers links without a
+// connection, so that forged addresses do not displace members. mu must be held.
 func (all *links) leastNeeded() (least *link) {
 	for _, l := range all.byAddress {
 		switch {
@@ -129,8 +133,8 @@ func (all *links) leastNeeded() (least *link) {
 	return least
 }
 
-// retire lets a new link take the further packets. l sends the packets in its queue, and ends. mu
-// must be held.
+// retire stops l from taking new packets, which then start a new link. l sends what it has queued,
+// and ends. mu must be held.
 func (all *links) retire(l *link) {
 	if all.byAddress[l.to] == l {
 		delete(all.byAddress, l.to)
@@ -139,7 +143,9 @@ func (all *links) retire(l *link) {
 	if l.retired {
 		return
 	}
-	if len(all.retired) >= maxLinks { // the other end decides how soon a link retires, and how long it waits then
+	// Bound the retired links too, because the other end controls how soon a link retires and how
+	// long it then stays open.
+	if len(all.retired) >= maxLinks {
 		for other := range all.retired {
 			other.cancel()
 			delete(all.retired, other)
@@ -149,7 +155,7 @@ func (all *links) retire(l *link) {
 	l.retired, all.retired[l] = true, true
 }
 
-// end forgets a link and its packets.
+// end removes a link that has finished, and drops its queued packets.
 func (all *links) end(l *link) {
 	all.take(l, true)
 	all.mu.Lock()
@@ -157,7 +163,7 @@ func (all *links) end(l *link) {
 	delete(all.retired, l)
 }
 
-// retireAll returns the links that may still send something.
+// retireAll retires every active link, and returns those whose dial has not failed.
 func (all *links) retireAll() (sending []*link) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -170,8 +176,9 @@ func (all *links) retireAll() (sending []*link) {
 	return sending
 }
 
-// retireStale retires the links to addr that have failed or lead to an earlier process. Otherwise a
-// member that has restarted would get no acks at first, and would accuse healthy members.
+// retireStale is called when the node at addr has connected to this one. It retires the links to
+// addr that have failed or lead to an earlier process. Otherwise a restarted member would get no
+// acks at first, and would suspect healthy members.
 func (all *links) retireStale(addr string, process uint64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -186,7 +193,8 @@ func (all *links) retireStale(addr string, process uint64) {
 	}
 }
 
-// take empties the queue of l, and retires l if retire is set. last says that no more packets will come.
+// take removes and returns the queued packets of l, and retires l if retire is set. last reports
+// that l is retired, so no more packets will follow.
 func (all *links) take(l *link, retire bool) (packets [][]byte, last bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()

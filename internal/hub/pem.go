@@ -27,7 +27,7 @@ func readCertificates(path string) (certs []byte, err error) {
 		if _, err := x509.ParseCertificate(block.Bytes); err != nil {
 			return nil, fmt.Errorf("%s, PEM block %d: %w", path, i+1, err)
 		}
-		block.Headers = nil // a pool would skip the certificate
+		block.Headers = nil // x509.CertPool skips blocks that have headers
 		certs = append(certs, pem.EncodeToMemory(block)...)
 	}
 	if certs == nil {
@@ -56,11 +56,12 @@ func readKey(path string) ([]byte, error) {
 // beginLine matches the first line of a PEM block, also if the file ends within that line.
 var beginLine = regexp.MustCompile(`(?m)^-----B|^-{1,5}\z`)
 
-// joinedBlocks matches where cat has joined two files, of which the first has no last line end.
-// Vault writes such files.
+// joinedBlocks matches the point where cat has joined two PEM files and the first lacks a final
+// newline. Vault writes such files.
 var joinedBlocks = regexp.MustCompile(`(-----END [A-Z0-9 ]+-----)(-----BEGIN )`)
 
-// readPEM refuses a damaged block. Package pem skips it, so half a bundle would pass for the whole.
+// readPEM returns the PEM blocks of a file, and fails if one is damaged. Package pem would skip
+// that block silently, so half a bundle would look complete.
 func readPEM(path string) (blocks []*pem.Block, err error) {
 	data, err := usertext.ReadBytes(path)
 	if err != nil {
@@ -74,7 +75,7 @@ func readPEM(path string) (blocks []*pem.Block, err error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	text = joinedBlocks.ReplaceAllString(text, "$1\n$2")
-	data = []byte(strings.Join(usertext.Lines(text), "\n")) // without indentation
+	data = []byte(strings.Join(usertext.Lines(text), "\n")) // removes indentation
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
 		blocks = append(blocks, block)
 	}

@@ -15,11 +15,11 @@ import (
 // Protocol is the name of the protocol for ALPN.
 const Protocol = "memberlist/1"
 
-// maxChain bounds the certificates that the other end may show.
+// maxChain bounds the length of the certificate chain that the other end may present.
 const maxChain = 8
 
-// Trust decides which certificates belong to members. It verifies them itself, because crypto/tls by
-// default accepts every client, and every server that a public authority has signed.
+// Trust decides which certificates belong to members. It verifies them itself, because crypto/tls
+// by default accepts every client, and every server that a public authority has signed.
 type Trust struct {
 	conf   *tls.Config
 	verify func(node string, peer tls.ConnectionState) error // may be nil
@@ -27,7 +27,8 @@ type Trust struct {
 	files  *loadedFiles // nil if conf has the certificate and the authorities
 }
 
-// NewTrust refuses a conf that would admit non-members, or that works in one role only.
+// NewTrust returns the Trust for conf. It refuses a conf that would admit non-members, or that does
+// not work for both client and server.
 func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) (*Trust, error) {
 	if conf == nil {
 		return nil, errors.New("Config.TLS is nil: set it, or CertFile, KeyFile and CAFile")
@@ -59,13 +60,14 @@ func NewTrust(conf *tls.Config, verify func(string, tls.ConnectionState) error) 
 	return t, nil
 }
 
-// renews reports whether the program can renew the certificate in both roles.
+// renews reports whether the program can renew the certificate: it has set the callbacks for both
+// server and client.
 func (t *Trust) renews() bool {
 	return t.conf.GetCertificate != nil && t.conf.GetClientCertificate != nil
 }
 
-// askCallbackFirst lets GetCertificate come before Certificates. Package tls does that only if the dialer sends a
-// server name, and members need not send one.
+// askCallbackFirst changes conf so that GetCertificate takes precedence over Certificates. Package
+// tls gives it precedence only if the dialer sends a server name, which members need not do.
 func askCallbackFirst(conf *tls.Config) {
 	get := conf.GetCertificate
 	first := &conf.Certificates[0]
@@ -76,8 +78,8 @@ func askCallbackFirst(conf *tls.Config) {
 	}
 }
 
-// warnIfEnding logs that this node's certificate ends soon, unless the program can renew it. A short-lived
-// certificate ends soon in the last third of its life.
+// warnIfEnding logs a warning if this node's certificate expires soon and the program cannot renew
+// it. For a short-lived certificate, the warning begins in the last third of its lifetime.
 func (t *Trust) warnIfEnding(log *logs.Logger) {
 	if t.renews() || t.conf.Certificates[0].Leaf == nil {
 		return
@@ -89,8 +91,9 @@ func (t *Trust) warnIfEnding(log *logs.Logger) {
 	}
 }
 
-// Server returns the settings for accepting. The handshake only proves that the dialer has the key
-// of its certificate. Guest.Greet verifies the certificate, and can tell the dialer what is wrong.
+// Server returns the TLS settings for inbound connections. The handshake only proves that the
+// dialer has the key of its certificate. Guest.Greet verifies the certificate afterwards, so that
+// it can tell the dialer what is wrong.
 func (t *Trust) Server() *tls.Config {
 	c := t.conf.Clone()
 	c.MinVersion = tls.VersionTLS13
@@ -101,8 +104,8 @@ func (t *Trust) Server() *tls.Config {
 	return c
 }
 
-// client returns the settings for dialing a node. The handshake stores in valid how long the
-// node's certificate stays valid.
+// client returns the TLS settings for dialing a node. The handshake sets *valid to how long the
+// node's certificate may be trusted.
 func (t *Trust) client(node string, valid *time.Duration) *tls.Config {
 	c := t.Server()
 	c.InsecureSkipVerify = true
@@ -113,7 +116,7 @@ func (t *Trust) client(node string, valid *time.Duration) *tls.Config {
 	return c
 }
 
-// check verifies the other end of a connection, and returns how long the result holds.
+// check verifies the certificate of the other end, and returns how long it may be trusted.
 func (t *Trust) check(node string, peer tls.ConnectionState, role x509.ExtKeyUsage) (valid time.Duration, err error) {
 	if peer.Version < tls.VersionTLS13 || peer.NegotiatedProtocol != Protocol {
 		return 0, fmt.Errorf("the other end does not speak TLS 1.3 with the protocol %s", Protocol)
@@ -141,7 +144,8 @@ func (t *Trust) check(node string, peer tls.ConnectionState, role x509.ExtKeyUsa
 	return min(maxAge, leaf.NotAfter.Sub(now)), nil
 }
 
-// roots returns the authorities for certificates in a role, or nil if the callbacks decide alone.
+// roots returns the authorities for client or server certificates, or nil if only the program's
+// callbacks verify them.
 func (t *Trust) roots(role x509.ExtKeyUsage) *x509.CertPool {
 	switch {
 	case t.files != nil:
@@ -152,7 +156,8 @@ func (t *Trust) roots(role x509.ExtKeyUsage) *x509.CertPool {
 	return cmp.Or(t.conf.RootCAs, t.conf.ClientCAs)
 }
 
-// checkChain sets peer.VerifiedChains, and asks the callbacks of the program's tls.Config.
+// checkChain verifies the chain, sets peer.VerifiedChains, and runs the verification callbacks of
+// the program's tls.Config.
 func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (err error) {
 	c := t.conf
 	opts := x509.VerifyOptions{
@@ -163,7 +168,7 @@ func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (er
 	for _, cert := range peer.PeerCertificates {
 		raw = append(raw, cert.Raw)
 	}
-	peer.VerifiedChains = nil // an HTTPS server may have used other authorities
+	peer.VerifiedChains = nil // drop chains that an HTTPS server built from other authorities
 	if opts.Roots != nil {
 		peer.VerifiedChains, err = verifyFromRoots(peer.PeerCertificates, opts)
 	}
@@ -176,9 +181,10 @@ func (t *Trust) checkChain(peer *tls.ConnectionState, role x509.ExtKeyUsage) (er
 	return err
 }
 
-// verifyFromRoots verifies shown[0]. It uses the key of an intermediate certificate only when that certificate
-// is verified itself. Package x509 begins at the leaf, and would check up to a hundred signatures
-// with keys that a non-member has chosen, which takes a third of a second.
+// verifyFromRoots verifies shown[0], working down from the roots: it uses the key of an
+// intermediate certificate only after verifying that certificate. Package x509 starts at the leaf,
+// so a non-member could make it check up to a hundred signatures with keys of its own choice, which
+// takes a third of a second.
 func verifyFromRoots(shown []*x509.Certificate, opts x509.VerifyOptions) ([][]*x509.Certificate, error) {
 	opts.Intermediates = x509.NewCertPool()
 	anyUse := opts
@@ -205,7 +211,7 @@ func verifyFromRoots(shown []*x509.Certificate, opts x509.VerifyOptions) ([][]*x
 	return chains, err
 }
 
-// VerifyName demands node among the DNS names of the certificate, unless node is empty.
+// VerifyName returns an error unless node is empty or among the DNS names of the certificate.
 func VerifyName(node string, peer tls.ConnectionState) error {
 	var names []string
 	if len(peer.PeerCertificates) > 0 {

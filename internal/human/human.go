@@ -1,4 +1,5 @@
-// Package human writes durations, shares and names for people, in one way everywhere.
+// Package human formats durations, percentages and names for people to read, the same way
+// everywhere.
 package human
 
 import (
@@ -10,7 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// Duration returns d with two or three digits, or in its two largest units: 0.41ms, 31ms, 4.0s, 2m5s, 6h, 3d2h.
+// Duration formats d with two or three digits, or in its two largest units: 0.41ms, 31ms, 4.0s,
+// 2m5s, 6h, 3d2h.
 func Duration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch ms := d.Seconds() * 1000; {
@@ -42,7 +44,8 @@ func twoUnits(large time.Duration, largeUnit string, small time.Duration, smallU
 	return fmt.Sprintf("%d%s%d%s", large, largeUnit, small, smallUnit)
 }
 
-// Percent returns a share from 0 to 1 as 0%, 0.5% or 12%. Only 0 is written as 0%.
+// Percent formats a fraction from 0 to 1, such as 0%, 0.5% or 12%. A fraction above 0 is never
+// rounded to 0%.
 func Percent(share float64) string {
 	if share > 0 && share < 0.0995 {
 		return fmt.Sprintf("%.1f%%", max(0.1, 100*share))
@@ -50,8 +53,8 @@ func Percent(share float64) string {
 	return fmt.Sprintf("%.0f%%", 100*share)
 }
 
-// Name returns a name that is one printable word as it is, and quotes any other. Names
-// come from the network and must not look like other parts of a line.
+// Name returns name unchanged if it is one printable word, and quoted otherwise. Names come from
+// the network, and must not be mistaken for other parts of a line.
 func Name(name string) string {
 	odd := func(r rune) bool {
 		invisible := unicode.IsSpace(r) || !unicode.IsPrint(r)
@@ -63,13 +66,13 @@ func Name(name string) string {
 	return name
 }
 
-// MostNames is how many names a list shows.
+// MostNames is the largest number of names that Names and List show.
 const MostNames = 5
 
 // Names returns the first five names, and says how many more there are.
 func Names(names []string) string { return List(names, Name) }
 
-// List is Names with another way to write each name.
+// List is like Names, but formats each name with write.
 func List(names []string, write func(string) string) string {
 	var shown []string
 	for _, name := range names[:min(MostNames, len(names))] {
@@ -82,7 +85,8 @@ func List(names []string, write func(string) string) string {
 	return text
 }
 
-// Text escapes what is not printable, so that text from the network cannot control a terminal or begin a new line.
+// Text escapes what is not printable, so that text from the network cannot control a terminal or
+// begin a new line.
 func Text(text string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -1,4 +1,5 @@
-// Package keyfile reads the encryption keys in a file. No error contains a key, or text that may be a mistyped key.
+// Package keyfile reads the encryption keys in a file. No error contains a key, or text that may be
+// a mistyped key.
 package keyfile
 
 import (
@@ -13,14 +14,16 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// maxKeys bounds the keys of a file, because each foreign packet is tried with all of them.
+// maxKeys bounds the keys in a file, because a packet that cannot be decrypted is tried with every
+// key.
 const maxKeys = 1024
 
-// Read returns the keys of a file, at least one. The file is a list of package usertext, in which
-// every # begins a comment, or the JSON list that Serf writes.
+// Read returns the keys in a file, at least one. The file is either a list as usertext.Items reads
+// it, in which every # begins a comment, or the JSON list that Serf writes.
 func Read(path string) ([][]byte, error) { return read(path, usertext.ParseKey) }
 
-// ReadAsSerf is Read, but 32 hexadecimal digits in a JSON list are 24 bytes in base64, as they are for Serf.
+// ReadAsSerf is like Read, but in a JSON list it decodes 32 hexadecimal digits as base64 (24
+// bytes), as Serf does.
 func ReadAsSerf(path string) ([][]byte, error) { return read(path, usertext.ParseSerfKey) }
 
 func read(path string, parseEntry func(string) ([]byte, error)) (keys [][]byte, err error) {
@@ -54,9 +57,10 @@ func read(path string, parseEntry func(string) ([]byte, error)) (keys [][]byte, 
 	return keys, nil
 }
 
-// entries returns the texts of a JSON list, each with its number in the place of the line.
+// entries returns the strings of a JSON list. Item.Line is the position in the list, counted from
+// 1.
 func entries(text string) (items []usertext.Item, err error) {
-	value, _ := usertext.JSON(text) // the error may quote a character of a key
+	value, _ := usertext.JSON(text) // drop the error, which may quote a character of a key
 	list, ok := value.([]any)
 	for i, entry := range list {
 		s, isText := entry.(string)
@@ -72,7 +76,7 @@ func entries(text string) (items []usertext.Item, err error) {
 	return items, nil
 }
 
-// isJSON reports whether a bracket is the first thing in text that is no comment.
+// isJSON reports whether text looks like JSON: after any line comments, it begins with [, { or /*.
 func isJSON(text string) bool {
 	for _, line := range usertext.Lines(text) {
 		if opens := line[0] == '[' || line[0] == '{' || strings.HasPrefix(line, "/*"); opens || usertext.List(line) != nil {
@@ -82,7 +86,8 @@ func isJSON(text string) bool {
 	return false
 }
 
-// HasLines reports whether the file has text other than a JSON list. A mistyped key does not change the form of the file.
+// HasLines reports whether the file is a plain list of keys, and not empty or JSON. It does not
+// check the keys, so a mistyped key does not change the result.
 func HasLines(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe would block
 		return false
@@ -97,8 +102,9 @@ func OpenToAll(path string) bool {
 	return err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows"
 }
 
-// LogChange logs a change from one list of key ids to another, each with the primary key first. It warns if that is more
-// than one step of a rotation: the new primary key was not accepted before, or the old one is accepted no longer.
+// LogChange logs a change from one list of key ids to another, each with the primary key first. It
+// warns if that is more than one step of a rotation: the new primary key was not accepted before,
+// or the old one is accepted no longer.
 func LogChange[ID comparable](log *logs.Logger, before, after []ID) {
 	if slices.Equal(before, after) {
 		return

@@ -6,31 +6,36 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 )
 
-// PacketLayer is a Delegate that handles its own user messages as their packets are read. So a slow callback of the
-// program delays no protocol of the layer, and makes it lose no packet.
+// PacketLayer is a Delegate that handles its own user messages directly on the goroutine that reads
+// packets. So a slow callback of the program neither delays the layer's protocol nor makes it lose
+// packets.
 type PacketLayer interface {
-	// TakeMessage reports whether msg belongs to the layer, and how many calls of the program it has caused the layer to
-	// hold. The layer bounds these. TakeMessage does not keep msg.
+	// TakeMessage handles msg if it belongs to the layer, and reports that in taken. held is the
+	// number of callbacks to the program that the layer has queued as a result. The layer bounds
+	// that queue. TakeMessage does not keep msg.
 	TakeMessage(msg []byte) (held Held, taken bool)
 
-	// Release lets the layer make one of those calls. It runs where NotifyMsg would have got msg,
-	// and in the same order unless many calls are held. more asks for a further Release.
+	// Release lets the layer run one queued callback. It is called on the goroutine that calls
+	// NotifyMsg, in the order of the messages unless many callbacks are queued. more requests
+	// another call.
 	Release() (more bool)
 }
 
-// Held is a number of calls.
+// Held is a number of callbacks that a PacketLayer has queued.
 type Held int
 
-// SilenceListener is a Delegate that is told of a Silence, before it gets the messages that end it.
-// These may have waited in the socket for as long.
+// SilenceListener is a Delegate that is notified when a Silence ends, before it gets the next
+// messages. Those may have waited in the socket for the whole Silence.
 type SilenceListener interface{ EndSilence(Silence) }
 
-// Silence is a time in which a node has read no packet, although its probes should have been
+// Silence is a period in which a node read no packet, although its probes should have been
 // answered. The node was cut off, or its process was frozen.
 type Silence time.Duration
 
-// Tagged is the Delegate of package serf, which owns the metadata even while it has no tags.
+// Tagged marks the Delegate of package serf, whose metadata is reserved for tags even while it has
+// none.
 type Tagged interface{ MetaHoldsTags() }
 
-// Quick is a PingDelegate of a layer that never waits. The goroutine that reads packets calls it directly.
+// Quick is a layer's PingDelegate that never blocks, so the goroutine that reads packets calls it
+// directly.
 type Quick interface{ Quick(probelog.Ended) }

@@ -1,15 +1,15 @@
-// Package layer connects a node with the packages above it, such as serf, broadcast, seeds and
-// status. [Of] gives them what the public API lacks. Nested modules must not import this package,
-// because each release would freeze it.
+// Package layer connects a node with its layers: the packages built on top of it, such as serf,
+// broadcast, seeds and status. [Of] gives them access to what the public API lacks. Nested modules
+// must not import this package, because their releases would freeze its API.
 //
-// The node calls a layer through a delegate that also has an interface of this package.
-// The rules of memberlist.Delegate apply, and these:
-//
-//   - The methods run beside other callbacks, and TakeMessage and EndSilence while a packet is
-//     read. Only Release may wait, or call code of the program.
+// The node calls a layer through a delegate that also implements an interface of this package. The
+// rules of memberlist.Delegate apply, and these:
+//   - The methods run concurrently with other callbacks. TakeMessage and EndSilence run on the
+//     goroutine that reads packets. Only Release may block, or call code of the program.
 //   - They can run before Create has returned the node to the layer.
 //   - The layer must be the outermost Delegate, because a wrapper hides these methods.
-//   - A new method needs an internal type, so that no program implements it by accident.
+//   - A new method needs an internal type in its signature, so that no program implements it by
+//     accident.
 package layer
 
 import (
@@ -30,11 +30,12 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// Node is what a layer may use of a node. Any goroutine may use it, also after Shutdown.
+// Node gives a layer access to a node's internals. It is safe for concurrent use, also after
+// Shutdown.
 type Node struct {
 	Log      *logs.Logger
 	Meter    *meter.Meter
-	Problems *problem.List   // behind Status.Problems
+	Problems *problem.List   // the source of Status.Problems
 	Joiner   *joining.Joiner // checks seeds, and knows whether the node has joined
 
 	driver   *driver.Driver
@@ -55,28 +56,31 @@ func (h *Handle) forLayer() *Node { return &h.node }
 // Memberlist is a *memberlist.Memberlist, which this package cannot import.
 type Memberlist interface{ forLayer() *Node }
 
-// Of returns what a layer may use of list.
+// Of returns the internals of list that layers may use.
 func Of(list Memberlist) *Node { return list.forLayer() }
 
-// ShareState is [pushpull.Exchanger.ShareState].
+// ShareState calls [pushpull.Exchanger.ShareState], which exchanges user states after two clusters
+// have merged.
 func (n *Node) ShareState() { n.pushPull.ShareState() }
 
 // IsShutDown reports whether Shutdown has been called.
 func (n *Node) IsShutDown() bool { return n.life.Closing() }
 
-// GroupContext is [life.Life.GroupContext].
+// GroupContext returns the context in which a view.Group runs. Shutdown ends it.
 func (n *Node) GroupContext() (context.Context, context.CancelFunc) { return n.life.GroupContext() }
 
-// FollowProbes is [driver.Driver.Follow].
+// FollowProbes sends the result of each probe to the channel until ctx ends. Results are dropped
+// while the channel is full.
 func (n *Node) FollowProbes(ctx context.Context, to chan<- probelog.Ended) { n.driver.Follow(ctx, to) }
 
-// FollowRecords is [driver.Driver.FollowRecords].
+// FollowRecords calls [driver.Driver.FollowRecords], which reports changes of member records,
+// including those of hidden members.
 func (n *Node) FollowRecords(ctx context.Context) *wait.Latest[*swim.Node] {
 	return n.driver.FollowRecords(ctx)
 }
 
-// LostMembers returns the failed members that the node still looks for, the oldest loss first, and
-// the ids of the node's cluster.
+// LostMembers returns the failed members that the node still tries to reconnect to, the oldest
+// failure first, and the IDs of the node's cluster.
 func (n *Node) LostMembers() (nodes []*swim.Node, ids swim.ClusterIDs) {
 	n.driver.Read(func(c *core.Core) {
 		nodes = c.LostMembers()
@@ -85,14 +89,15 @@ func (n *Node) LostMembers() (nodes []*swim.Node, ids swim.ClusterIDs) {
 	return nodes, ids
 }
 
-// List is the member list of a Memberlist.
+// List is the part of a Memberlist that Members needs.
 type List[Member any] interface {
 	Members() []Member
 	FollowMembers(context.Context) iter.Seq2[[]Member, error]
 }
 
-// Members is list.Members, but shows suspects in spite of HideSuspicions. It does not count as a
-// read by the program, which could then get a NotifyUpdate when a suspect refutes.
+// Members is like list.Members, but shows suspects as suspect even with HideSuspicions. It also
+// lacks a side effect of list.Members, after which the program may get a NotifyUpdate when a
+// suspect refutes.
 func Members[Member any](list List[Member]) []Member {
 	for members, err := range list.FollowMembers(context.Background()) {
 		if err == nil {

@@ -1,5 +1,5 @@
-// Package logs writes the log of a Memberlist: lines or structured records, with
-// text from the network made harmless and repetitions left out.
+// Package logs writes the log of a Memberlist, as text lines or structured records. It escapes text
+// that comes from the network, and rate-limits repeated lines.
 package logs
 
 import (
@@ -19,12 +19,12 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
-// valueMax bounds a value of a line in bytes, because names and errors may come from the
+// valueMax bounds each value in a line, in bytes, because names and errors may come from the
 // network.
 const valueMax = 4096
 
 const (
-	// writeTimeout is how long the node waits until the program's log has taken a line.
+	// writeTimeout is how long the node waits for the program's log to accept a line.
 	writeTimeout = 100 * time.Millisecond
 
 	// maxWaiting bounds the lines that wait for the program's log. Further ones are dropped.
@@ -36,7 +36,7 @@ const (
 // characters are escaped, so that names from the network cannot forge lines. All
 // methods are safe for concurrent use.
 type Logger struct {
-	Layer string // in place of "memberlist"; may be set before the first line
+	Layer string // replaces "memberlist" in lines; set it before the first line
 
 	out     *log.Logger
 	slog    slog.Handler // if not nil, used instead of out
@@ -65,11 +65,11 @@ func New(structured *slog.Logger, lines *log.Logger, output io.Writer) *Logger {
 	return l
 }
 
-// Write writes a line, unless there were too many of its kind lately. It needs a value for
-// each name in line.Text, in this order, and then for each name that only records have. A
-// value may be a string, a []byte, a number, a time.Duration, an error or a fmt.Stringer;
-// nil stands for what is not known. A fmt.Stringer that is a slog.LogValuer too can have
-// another text in records than in lines.
+// Write logs a line, unless the rate limit suppresses it. It needs one value for each placeholder
+// in line.Text, in order, and then one for each attribute that only structured records have. A
+// value may be a string, a []byte, a number, a time.Duration, an error or a fmt.Stringer; nil means
+// unknown. A fmt.Stringer that is also a slog.LogValuer can look different in records and in text
+// lines.
 func (l *Logger) Write(line *Line, values ...any) {
 	if line.problem != nil {
 		l.Problems().Raise(line.Message, line.problem, line.text(line.attributes(values)), line.lasts)
@@ -82,8 +82,8 @@ func (l *Logger) Write(line *Line, values ...any) {
 	}
 }
 
-// FlushSuppressed writes how many lines were left out, of each kind, and not reported
-// yet. The Memberlist calls it now and then, and at its end with final.
+// FlushSuppressed logs, for each kind of line, how many were suppressed since the last summary. The
+// Memberlist calls it periodically, and at shutdown with final set.
 func (l *Logger) FlushSuppressed(final bool) {
 	for i, n := range l.limiter.takeSuppressed(time.Now(), final) {
 		if n > 0 {
@@ -92,7 +92,8 @@ func (l *Logger) FlushSuppressed(final bool) {
 	}
 }
 
-// callers is the number of stack frames above the code that logs: runtime.Callers, write and Write.
+// callers is the number of stack frames to skip to reach the code that logs: runtime.Callers, write
+// and Write.
 const callers = 3
 
 func (l *Line) attributes(values []any) []slog.Attr {
@@ -107,8 +108,9 @@ func (l *Line) attributes(values []any) []slog.Attr {
 	return attrs
 }
 
-// write writes a line, or a record that names the code which called Write. With log.Lshortfile a line
-// names this file, because package log reads the stack of the goroutine that waits for the writer.
+// write writes a text line or a structured record. A record has the source position of the caller
+// of Write. With log.Lshortfile, a text line shows this file instead, because it is written on a
+// separate goroutine.
 func (l *Logger) write(level slog.Level, line *Line, values []any) {
 	attrs := line.attributes(values)
 	if l.slog == nil {
@@ -127,13 +129,13 @@ func (l *Logger) write(level slog.Level, line *Line, values []any) {
 	if line.Level >= slog.LevelWarn && !slices.Contains(line.attrs, "advice") {
 		r.AddAttrs(slog.String("advice", line.Advice))
 	}
-	// The log is the only place to report an error, and here it has failed.
+	// Ignore the error: a failure of the log cannot be reported anywhere else.
 	l.writeAsync(line, func() { _ = l.slog.Handle(ctx, r) })
 }
 
-// writeAsync calls write, which passes a line to the program's log. It does not wait for longer
-// than patience, because a log may block: a terminal after Ctrl-S, or
-// a full pipe. A node that waits for it stops probing, and fails.
+// writeAsync runs write, which passes a line to the program's log, on a new goroutine, and waits at
+// most writeTimeout for it. A log can block, for example a terminal after Ctrl-S or a full pipe. A
+// node that waited for it would stop probing and be declared dead.
 func (l *Logger) writeAsync(line *Line, write func()) {
 	if l.waiting.Add(1) > maxWaiting {
 		l.waiting.Add(-1)
@@ -154,7 +156,7 @@ func (l *Logger) writeAsync(line *Line, write func()) {
 	}
 }
 
-// text returns the line for people.
+// text returns l.Text with the placeholders filled in.
 func (l *Line) text(attrs []slog.Attr) string {
 	var b strings.Builder
 	for i, part := range l.parts {
@@ -188,7 +190,7 @@ func prefix(level slog.Level) string {
 	}
 }
 
-// printable returns v for a record. Text is escaped, and cut at valueMax.
+// printable converts v to a slog.Value. Text is escaped, and truncated to valueMax.
 func printable(v any) slog.Value {
 	var text string
 	switch v := v.(type) {

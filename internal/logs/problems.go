@@ -22,10 +22,12 @@ var (
 		"Nothing, if that is what you have configured.").aboutAny()
 )
 
-// recurring is how long a problem outlasts the last line of a fault that is logged each time it happens.
+// recurring is how long a problem stays listed after its last log line, for faults that are logged
+// each time they happen.
 const recurring = 45 * time.Second
 
-// raises makes the line a problem of its node, for that long after each write, or for good with 0.
+// raises makes each write of the line raise a problem of kind k, which ends after lasts, or never
+// if lasts is 0.
 func (l *Line) raises(k *problem.Kind, lasts time.Duration) *Line {
 	l.problem, l.lasts = k, lasts
 	return l
@@ -34,5 +36,6 @@ func (l *Line) raises(k *problem.Kind, lasts time.Duration) *Line {
 // Problems returns the problems of the logger's node.
 func (l *Logger) Problems() *problem.List { return l.problems.Load() }
 
-// BelongTo lets the logger of a transport or of a layer raise its problems in the list of a node.
+// BelongTo makes l raise its problems in a node's list. It is for the logger of a transport or of a
+// layer such as serf.
 func (l *Logger) BelongTo(problems *problem.List) { l.problems.Store(problems) }

@@ -13,34 +13,38 @@ import (
 )
 
 const (
-	// The log writes Burst lines of one kind and topic at once, and then one in each Pause: three a minute.
+	// For each kind of line and topic, the log allows Burst lines at once, and then one per
+	// Interval: three a minute.
 	Burst    = 20
 	Interval = 20 * time.Second
 
-	// It writes Line.atOnce lines of one kind about the same member or host at once, and then one in
-	// each Repeat, unless the line says otherwise. A summary of the suppressed lines comes as often.
+	// For each kind of line about one member or host, the log allows Line.atOnce lines at once, and
+	// then one per Repeat, unless the line has its own interval. Repeat is also the interval
+	// between summaries of suppressed lines.
 	Repeat = 5 * time.Minute
 
-	// maxSubjects bounds how many members and hosts are remembered.
+	// maxSubjects bounds the number of rate limiters for single members and hosts.
 	maxSubjects = 1024
 
-	// maxTopics bounds the topics of one line. Further ones share a ration.
+	// maxTopics bounds the topics of one line. Further topics share one rate limit.
 	maxTopics = 64
 )
 
-// topicAttrs name the values that say what has happened, if one Line reports several things: a join or a
-// failure, a wrong key or a wrong label. Each topic has a ration of its own, so that a frequent one hides no
-// rare one. These values are words of this library, and never come from the network.
+// topicAttrs are the attributes whose value is the topic of a line. The topic distinguishes the
+// things that one Line can report: a join or a failure, a wrong key or a wrong label. Each topic
+// has its own rate limit, so that a frequent one does not hide a rare one. These values are
+// constants of this library, and never come from the network.
 var topicAttrs = []string{"event", "reason", "advice", "query", "callback"}
 
-// rateLimiter limits the rate of lines, because other nodes can cause most lines at any rate.
+// rateLimiter limits how often lines are written, because other nodes can trigger most lines at any
+// rate.
 type rateLimiter struct {
-	mu       sync.Mutex              // leaf
-	quotas   map[int]*quota          // by Line.index, of the lines written so far
-	subjects map[uint64]rate.Limiter // by Line.about
+	mu       sync.Mutex              // no other lock is taken under it
+	quotas   map[int]*quota          // by Line.index; created at first use
+	subjects map[uint64]rate.Limiter // by the hash from Line.about
 }
 
-// quota counts the lines of one kind.
+// quota holds the rate limits and the suppressed count for one kind of line.
 type quota struct {
 	plain      rate.Limiter // for the empty topic, so that most lines need no map
 	topics     map[string]*rate.Limiter
@@ -75,7 +79,7 @@ func (r *rateLimiter) allow(now time.Time, line *Line, values []any) bool {
 	topic := line.topic(values)
 	about := uint64(0)
 	if line.atOnce > 0 {
-		about = line.about(topic, values) // may call code of the program, so not under the lock
+		about = line.about(topic, values) // outside the lock, because it may call program code
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -86,7 +90,7 @@ func (r *rateLimiter) allow(now time.Time, line *Line, values []any) bool {
 	}
 	subject := r.subjects[about]
 	if line.atOnce > 0 && !subject.Take(now, line.repeat, time.Duration(line.atOnce-1)*line.repeat) {
-		if line.atOnce > 1 { // otherwise the line would say the same again
+		if line.atOnce > 1 { // repeats of a lasting state are not worth a summary
 			q.suppressed++
 		}
 		return false
@@ -110,12 +114,13 @@ func (r *rateLimiter) suppress(line *Line) {
 	}
 }
 
-// remember notes that a line about a subject was written. If there are too many subjects it
-// forgets one, whose line may then come again too early.
+// remember stores the rate limiter of a subject, such as a member or a host. If there are too many
+// subjects it evicts some, whose lines may then repeat too early.
 func (r *rateLimiter) remember(now time.Time, about uint64, subject rate.Limiter) {
 	if len(r.subjects) >= maxSubjects {
 		for key, old := range r.subjects {
-			if now.Sub(old.Next()) >= (eventsAtOnce-1)*Repeat { // forgetting old allows no extra line
+			// This limiter has its whole burst again, so deleting it changes nothing.
+			if now.Sub(old.Next()) >= (eventsAtOnce-1)*Repeat {
 				delete(r.subjects, key)
 			}
 		}
@@ -129,7 +134,8 @@ func (r *rateLimiter) remember(now time.Time, about uint64, subject rate.Limiter
 	r.subjects[about] = subject
 }
 
-// topic returns the first value that topicAttrs names, or "". Of "NotifyJoin about web-1" it returns the callback.
+// topic returns the value of the first attribute that is in topicAttrs, or "". It drops a suffix
+// such as " about web-1" from "NotifyJoin about web-1".
 func (l *Line) topic(values []any) string {
 	for i, v := range values[:min(len(values), len(l.attrs))] {
 		if slices.Contains(topicAttrs, l.attrs[i]) {
@@ -140,8 +146,8 @@ func (l *Line) topic(values []any) string {
 	return ""
 }
 
-// about returns a hash of the line's kind, its topic and its subject. That is its first value, if
-// it is a text: the name of a member, a host, a callback or an error.
+// about returns a hash of the line's kind, topic and subject. The subject is the first value, if
+// that is text: a member, a host, a callback or an error.
 func (l *Line) about(topic string, values []any) uint64 {
 	subject := ""
 	if len(values) > 0 {
@@ -158,8 +164,8 @@ func (l *Line) about(topic string, values []any) uint64 {
 	}{l.index, topic, subject})
 }
 
-// takeSuppressed returns, by Line.index, how many lines were left out since the last
-// summary, where that is at least Repeat ago or final is set.
+// takeSuppressed returns and resets the numbers of suppressed lines, by Line.index. It skips kinds
+// whose last summary is less than Repeat old, unless final is set.
 func (r *rateLimiter) takeSuppressed(now time.Time, final bool) []int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,19 +8,20 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 )
 
-// Destination takes reports. The global instance of go-metrics is one.
+// Destination receives metrics. The global instance of go-metrics implements it.
 type Destination interface {
 	Sink
 	MeasureSinceWithLabels(key []string, start time.Time, labels []metrics.Label)
 }
 
-// Fallback returns where reports go while hashicorp/go-metrics has no sink, or nil. Only an init function may set it.
+// Fallback, if set, returns the Destination to use while hashicorp/go-metrics has no sink, or nil.
+// Only an init function may set it.
 var Fallback func() Destination
 
 var global Global[metrics.Metrics, metrics.BlackholeSink]
 
-// destination returns nil unless the program listens to metrics. Without this check each
-// report would copy its labels before go-metrics drops it.
+// destination returns where to report metrics, or nil if the program has installed no sink. Without
+// this check, each report would copy its labels only for go-metrics to drop them.
 func destination() Destination {
 	if m := metrics.Default(); global.HasSink(m) {
 		return m
@@ -31,7 +32,8 @@ func destination() Destination {
 	return nil
 }
 
-// Global remembers the last global instance of go-metrics, under either of its module paths. The sink of an instance never changes.
+// Global caches whether the global instance of go-metrics has a sink, which never changes for one
+// instance. It is generic because go-metrics exists under two module paths.
 type Global[Metrics, Blackhole any] struct {
 	last atomic.Pointer[instance[Metrics]]
 }
@@ -41,8 +43,9 @@ type instance[Metrics any] struct {
 	hasSink bool
 }
 
-// HasSink uses reflection, because go-metrics has no method that returns the sink. If a later
-// version has no such field, all metrics are reported.
+// HasSink reports whether m has a sink other than the Blackhole. It uses reflection, because
+// go-metrics has no method that returns the sink. If a later version lacks the field, HasSink
+// returns true, so all metrics are reported.
 func (g *Global[Metrics, Blackhole]) HasSink(m *Metrics) bool {
 	seen := g.last.Load()
 	if seen == nil || seen.metrics != m {

@@ -2,8 +2,8 @@ package meter
 
 import "strings"
 
-// Metric is one metric: everything that a Meter reports is in the list below.
-// docs/metrics.md is made from it by `make golden`.
+// Metric describes one metric. Everything that a Meter reports is in All, from which `make golden`
+// writes docs/metrics.md.
 type Metric struct {
 	Name   string // with dots between its parts
 	Type   Type
@@ -20,7 +20,7 @@ type Type string
 const (
 	Counter Type = "counter" // grows by the reported number
 	Gauge   Type = "gauge"   // is the last number reported
-	Sample  Type = "sample"  // each number counts: for averages and percentiles
+	Sample  Type = "sample"  // keeps every reported number, for averages and percentiles
 )
 
 // All lists every metric, in the order of docs/metrics.md.

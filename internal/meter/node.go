@@ -2,21 +2,22 @@ package meter
 
 import metrics "github.com/hashicorp/go-metrics"
 
-// A node can have a sink of its own, beside the global one. That sink gets no Config.MetricLabels, because it
-// serves one node.
+// A node can have its own sink in addition to the global one. That sink does not get
+// Config.MetricLabels, because it serves only one node.
 
-// Sink takes the reports of one node.
+// Sink receives the metrics of one node.
 type Sink interface {
 	IncrCounterWithLabels(key []string, value float32, labels []metrics.Label)
 	SetGaugeWithLabels(key []string, value float32, labels []metrics.Label)
 	AddSampleWithLabels(key []string, value float32, labels []metrics.Label)
 }
 
-// Of returns the meter of a *memberlist.Memberlist. Package memberlist sets Of. It is only for
-// module view, whose released versions also use NodeSink, so both must stay. Other code uses layer.Of.
+// Of returns the meter of a *memberlist.Memberlist. Package memberlist sets it. Released versions
+// of module view use Of and NodeSink, so both must stay. Other code uses layer.Of.
 var Of func(list any) *Meter
 
-// BelongTo lets the meter of a transport or of a layer report to the sink of this node too.
+// BelongTo makes m also report to the sink of a node. It is for the meter of a transport or of a
+// layer such as serf.
 func (m *Meter) BelongTo(node *Meter) { m.node.Store(node) }
 
 // SetNodeSink gives a node this sink, unless it has one.

@@ -20,5 +20,5 @@ var (
 		"Broadcasts that wait for Options.Receive. It rises while that function is too slow.")
 )
 
-// OfBroadcast reports whether only a node of package broadcast has this metric.
+// OfBroadcast reports whether m is a metric of package broadcast.
 func (m *Metric) OfBroadcast() bool { return strings.HasPrefix(m.Name, "memberlist.broadcast.") }

@@ -2,7 +2,8 @@ package meter
 
 import "strings"
 
-// The metrics of the module view. They have no variables, because that module reports them without a Meter.
+// The metrics of the module view. They have no variables, because that module reports them without
+// a Meter.
 func init() {
 	define(Gauge, "view.number", "views",
 		"The number of this member's newest view.")
@@ -34,5 +35,5 @@ func init() {
 		"Time from a new view until no member may use an older one.")
 }
 
-// OfView reports whether only a program with a group of the module view has this metric.
+// OfView reports whether m is a metric of module view.
 func (m *Metric) OfView() bool { return strings.HasPrefix(m.Name, "memberlist.view.") }

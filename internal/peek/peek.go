@@ -1,5 +1,6 @@
-// Package peek has only what released versions of module view call. A program may use those with
-// any later library, so these functions must stay. All other code uses package layer.
+// Package peek exists only for released versions of module view. A program may combine those with
+// any later version of this library, so these functions must stay. All other code uses package
+// layer.
 package peek
 
 import (

@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// Log is a ring of the newest records. The zero value keeps none.
+// Log is a ring buffer of the newest records. The zero value stores nothing.
 //
-// A cursor is the number of a record. The numbers begin with the time of the start in microseconds, so a
-// cursor from before a restart lies before all records.
+// A cursor is the sequence number of a record. Numbering starts at the node's start time in
+// microseconds, so a cursor from before a restart is lower than that of every record.
 type Log struct {
 	ring   []Record // grows up to limit
 	limit  int
-	oldest int       // index in ring
+	oldest int       // index of the oldest record in ring
 	next   uint64    // cursor of the next record
-	newest time.Time // of the last record, in whole Ticks from the start
+	newest time.Time // time of the last record, rounded down to whole Ticks since the start
 	span   int64     // the sum of Record.after over the ring
 }
 
 // MaxRecords bounds a Log to 2 MiB, and the time to answer a request to about a millisecond.
 const MaxRecords = 1 << 18
 
-// New returns a log for that many records.
+// New returns a log that holds up to the given number of records.
 func New(now time.Time, records int) Log {
 	return Log{limit: min(records, MaxRecords), next: uint64(max(0, now.UnixMicro())), newest: now}
 }
@@ -53,7 +53,7 @@ func (l *Log) push(r Record) {
 		l.oldest = (l.oldest + 1) % l.limit
 		return
 	}
-	if len(l.ring) == cap(l.ring) { // append would go beyond the limit
+	if len(l.ring) == cap(l.ring) { // grow by hand, because append could exceed the limit
 		l.ring = append(make([]Record, 0, min(l.limit, max(32, 2*len(l.ring)))), l.ring...)
 	}
 	l.ring = append(l.ring, r)
@@ -71,8 +71,8 @@ type Entry struct {
 	Age time.Duration
 }
 
-// Since returns the records from the cursor on that are younger than maxAge, the oldest first, each with its
-// cursor. A cursor that the log has not reached counts as 0.
+// Since yields the records from cursor on that are younger than maxAge, oldest first, each with its
+// cursor. A cursor beyond the end of the log is treated as 0.
 func (l *Log) Since(now time.Time, cursor uint64, maxAge time.Duration) iter.Seq2[uint64, Entry] {
 	return func(yield func(uint64, Entry) bool) {
 		wanted := len(l.ring)
@@ -94,7 +94,7 @@ func (l *Log) Since(now time.Time, cursor uint64, maxAge time.Duration) iter.Seq
 	}
 }
 
-// back returns the record that is n places before the newest.
+// back returns the nth record before the newest; back(0) is the newest.
 func (l *Log) back(n int) Record {
 	i := l.oldest - 1 - n
 	if i < 0 {
@@ -108,7 +108,7 @@ func (l *Log) reach(now time.Time) time.Duration {
 	return now.Sub(l.newest) + time.Duration(l.span)*Tick
 }
 
-// Ended is a probe that has just ended. RTT counts only if Result is First.
+// Ended is a probe that has just ended. RTT is valid only if Result is First.
 type Ended struct {
 	Node   string
 	Result Result

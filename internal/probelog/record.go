@@ -1,9 +1,9 @@
-// Package probelog keeps a node's probes in 8 bytes each, and has the requests and answers with which
-// other members read them.
+// Package probelog stores a node's recent probes in 8 bytes each, and defines the requests and
+// answers with which other members read them for the latency map.
 //
-// A node answers only a few members at a time, at their known addresses. Forged pings can use up
-// these slots, and so keep the latency map empty. A false log changes what the map shows, but never
-// the member list.
+// A node answers only a few members at a time, and only at their known addresses. Forged pings can
+// use up these slots, and so keep the latency map empty. A falsified log changes what the map
+// shows, but never the member list.
 package probelog
 
 import (
@@ -14,13 +14,14 @@ import (
 // Record is a probe that a node has made, or a ping that it has received.
 type Record struct {
 	Peer  uint32 // Hash of the other member's name
-	after uint16 // Ticks since the record before
+	after uint16 // Ticks since the previous record
 
-	// Value is the Code of the round trip if the result is First. Otherwise it is the lowest byte of the
-	// ping's sequence number. So the logs of both ends tell whether the ping or its ack was lost.
+	// Value is the Code of the round-trip time if the result is First. Otherwise it is the low byte
+	// of the ping's sequence number, so that comparing the logs of both ends shows whether the ping
+	// or the ack was lost.
 	Value uint8
 
-	how uint8 // the Result in the lower half, the node's health score in the upper half
+	how uint8 // low four bits: the Result; high four bits: the node's health score
 }
 
 // RecordLen is the size of a Record, in memory and in an answer.
@@ -36,7 +37,7 @@ func NewRecord(peer string, result Result, value uint8, health int) Record {
 
 func (r Record) Result() Result { return Result(r.how & 15) }
 
-// Health returns the health score that the node had.
+// Health returns the node's health score at the time of the record.
 func (r Record) Health() int { return int(r.how >> 4) }
 
 // Result says how a probe has ended.
@@ -45,12 +46,12 @@ type Result uint8
 const (
 	First    Result = iota // the first ping was answered
 	Again                  // only a repeated ping was answered
-	Helper                 // only the ping of a helper was answered
-	Stream                 // only a ping over a stream was answered
+	Helper                 // only an indirect ping was answered
+	Stream                 // only a ping over TCP was answered
 	None                   // no ping was answered
 	NotSent                // the first ping could not be sent
 	Received               // not a probe: the other member has pinged this node
-	filler                 // stands for time without a record
+	filler                 // not a probe: bridges a time gap that overflows Record.after
 )
 
 func (r Result) String() string {
@@ -60,7 +61,7 @@ func (r Result) String() string {
 	return [...]string{"first", "again", "helper", "stream", "none", "not sent", "received"}[r]
 }
 
-// Hash is FNV-1a.
+// Hash returns the 32-bit FNV-1a hash of a member's name.
 func Hash(name string) uint32 {
 	h := uint32(2166136261)
 	for i := range len(name) {
@@ -69,7 +70,8 @@ func Hash(name string) uint32 {
 	return h
 }
 
-// A round trip is kept as a code c that stands for 10 µs · 2^(c/12). That is exact to 3 %.
+// A round-trip time is stored as a one-byte code c, which means 10 µs · 2^(c/12). The error is at
+// most 3 %.
 const (
 	MaxCode = 240 // 10.5 s
 	NoCode  = 255 // nothing was measured
@@ -78,12 +80,12 @@ const (
 	codesPerDouble = 12
 )
 
-// Code returns the code that is nearest to a round trip.
+// Code returns the code that is nearest to rtt.
 func Code(rtt time.Duration) uint8 {
 	return uint8(min(MaxCode, math.Round(codesPerDouble*math.Log2(float64(max(rtt, shortest))/float64(shortest)))))
 }
 
-// RTT returns the round trip for a code, or 0 if the code is above MaxCode.
+// RTT returns the round-trip time for a code, or 0 if the code is above MaxCode.
 func RTT(code uint8) time.Duration {
 	if code > MaxCode {
 		return 0

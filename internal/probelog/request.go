@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A Request travels in the key Want of a ping, and its Answer in the key Got of the ack. Numbers are big-endian,
-// and ages count Ticks, so the clocks of the two members need not agree:
+// A Request is sent in the field Want of a ping, and its Answer in the field Got of the ack.
+// Numbers are big-endian. Times are ages in Ticks, so the clocks of the two members need not agree:
 //
 //	Want  kind (1)  Key (8)   MaxAge (4)  MinAge (4)
 //	Got   Next (8)  Reach (4) Health (1)  More (1)   then Data, or for each entry:
@@ -18,7 +18,7 @@ const (
 	requestLen = 17
 	headerLen  = 14
 	entryLen   = 9
-	maxEntries = 512       // of an answer, however large packets are
+	maxEntries = 512       // entries in one answer, even if a packet could hold more
 	maxTicks   = 1<<24 - 1 // 19 days
 )
 
@@ -36,22 +36,26 @@ const (
 	// Tail asks for all records from the cursor Key on that are younger than MaxAge.
 	Tail Kind = iota + 1
 
-	// Sample asks for the probes between MinAge and MaxAge, evenly thinned until they fit into one packet.
-	// If Key is not 0, it is the Hash of the only target that counts.
+	// Sample asks for the probes between MinAge and MaxAge, thinned out evenly to fit into one
+	// packet. A nonzero Key selects only the probes of the member with that Hash.
 	Sample
 
-	// Row asks for the last round trip to each member: a code for each hash of the roster. Key is the Digest
-	// of the roster. The answer has no Data if the two members have different rosters.
+	// Row asks for the last round-trip time to each member: one code for each entry of the roster,
+	// which is the sorted hashes of all members' names. Key is the Digest of the roster. The answer
+	// has no Data if the two members have different rosters.
 	Row
 
-	// Settings asks for the settings that should be the same on all members, as lines of a name, a space and a value.
+	// Settings asks for the settings that should be the same on all members, as lines of a name, a
+	// space and a value.
 	Settings
 
-	// NoStream asks for nothing. It says that its sender cannot open a stream to the member.
+	// NoStream asks for no data. It tells the receiver that the sender cannot open a TCP connection
+	// to it.
 	NoStream
 )
 
-// ViewHash names the line in the answer to Settings that has the hash of the member list.
+// ViewHash is the name of the line, in the answer to Settings, that holds the hash of the member
+// list.
 const ViewHash = "ViewHash"
 
 // ErrMalformed means that a request or an answer cannot be decoded.
@@ -62,7 +66,8 @@ func (r Request) Encode() []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, ticks(r.MaxAge)), ticks(r.MinAge))
 }
 
-// DecodeRequest ignores bytes after the request, so that later versions can add some.
+// DecodeRequest decodes a request. It ignores trailing bytes, so that later versions can add
+// fields.
 func DecodeRequest(b []byte) (Request, error) {
 	if len(b) < requestLen || Kind(b[0]) < Tail || Kind(b[0]) > NoStream {
 		return Request{}, ErrMalformed
@@ -127,7 +132,8 @@ func DecodeAnswer(kind Kind, b []byte) (Answer, error) {
 	return a, nil
 }
 
-// Answer returns the answer to a request, without Health and Data. Its entries fit into room bytes.
+// Answer builds the answer to r, with as many entries as fit into room bytes. The caller fills in
+// Health and Data.
 func (l *Log) Answer(now time.Time, r Request, room int) Answer {
 	a := Answer{Next: l.next, Reach: l.reach(now)}
 	most := min(max(0, (room-headerLen)/entryLen), maxEntries)
@@ -185,7 +191,8 @@ func (l *Log) Row(now time.Time, r Request, roster []uint32) []byte {
 	return row
 }
 
-// rowRecords is how many records Row reads for each member: three rounds of probes, and the received pings between them.
+// rowRecords times the number of members is how many records Row scans: three rounds of probes, and
+// as many received pings.
 const rowRecords = 6
 
 // Digest returns a checksum of a roster.

@@ -14,7 +14,7 @@ const (
 
 var certificateNames = map[string]string{Identity: "its certificate", TLS: "its TLS certificate", TLSAuthority: "the certificate of its TLS authority"}
 
-// Expiry is the end of a certificate.
+// Expiry says when a certificate expires.
 type Expiry struct {
 	What   string
 	Until  time.Time
@@ -31,14 +31,14 @@ func (e Expiry) warning(now time.Time) string {
 	return certificateNames[e.What] + " expires at " + e.Until.UTC().Format(time.RFC3339)
 }
 
-// SetExpiry replaces what is known about a certificate.
+// SetExpiry stores e, replacing any earlier Expiry with the same What.
 func (l *List) SetExpiry(e Expiry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.expiries = append(slices.DeleteFunc(l.expiries, func(old Expiry) bool { return old.What == e.What }), e)
 }
 
-// Expiries returns the ends of the node's certificates.
+// Expiries returns the expiry dates of the node's certificates.
 func (l *List) Expiries() []Expiry {
 	l.mu.Lock()
 	defer l.mu.Unlock()

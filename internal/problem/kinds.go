@@ -1,11 +1,14 @@
-// Package problem has the list of a node's current problems. Status, the log, the metrics, the status page and
-// `memberlist info` all show that list.
+// Package problem keeps the list of a node's current problems. Status, the log, the metrics, the
+// status page and `memberlist info` all show that list.
 //
-// A new problem code needs one call of define, placed by how serious it is. Raise it with a Sign in
-// the root package's problems.go if it follows from the node's present state, with raises on a line
-// in package logs, or with Raise and Clear of the List. Test that it begins and ends in
-// internal/test/clustertest/problems_test.go. Then make golden writes its section of
-// docs/troubleshooting.md. A released code never changes.
+// To add a problem code:
+//   - Call define below, at the position that matches how serious the problem is.
+//   - Raise the problem: with a Sign in the root package's problems.go if it follows from the
+//     node's present state, with Line.raises in package logs, or with List.Raise and List.Clear.
+//   - Test that it begins and ends, in internal/test/clustertest/problems_test.go.
+//   - Run `make golden`, which writes its section of docs/troubleshooting.md.
+//
+// A released code never changes.
 package problem
 
 import "slices"

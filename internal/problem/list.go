@@ -7,23 +7,25 @@ import (
 	"time"
 )
 
-// How long a sign must last if it also has a harmless cause.
+// Values for Sign.Patience. Each outlasts a harmless event that causes the same symptom.
 const (
 	Glitch  = 10 * time.Second // a burst of packet loss
 	Restart = 40 * time.Second // a restart or a rollout
 )
 
-// Sign is an observation. It is a problem once its kind has been observed for Patience without a gap.
+// Sign is a symptom that the node shows. It becomes a problem once signs of its Kind have been
+// observed for Patience without a gap.
 type Sign struct {
 	*Kind
 	Text     string
 	Patience time.Duration
 }
 
-// List has the problems of one node. A part that notices a fault when it happens calls Raise. What can be read
-// from the node's state at any time is given to Update. The zero value is ready, and any goroutine may use it.
+// List holds the problems of one node. Code that notices a fault as it happens calls Raise. Faults
+// that can be derived from the node's state at any time are passed to Update. The zero value is
+// ready, and safe for concurrent use.
 type List struct {
-	mu       sync.Mutex // leaf
+	mu       sync.Mutex // no other lock is taken under it
 	raised   []raised
 	since    map[*Kind]time.Time
 	packets  packetFault
@@ -36,8 +38,9 @@ type raised struct {
 	until  time.Time // zero: until Clear
 }
 
-// Raise notes a problem, in place of the last one from that source. Sources are constants, which bounds the list.
-// The problem ends with Clear, or after lasts unless that is 0.
+// Raise records a problem, replacing the previous one from the same source. source must be a
+// constant, so that the list stays bounded. The problem ends with Clear, or after lasts unless that
+// is 0.
 func (l *List) Raise(source string, k *Kind, text string, lasts time.Duration) {
 	r := raised{Sign: Sign{Kind: k, Text: text}, source: source}
 	if lasts > 0 {
@@ -68,7 +71,8 @@ func (l *List) IsRaised(k *Kind) bool {
 
 func (r raised) holds(now time.Time) bool { return r.until.IsZero() || now.Before(r.until) }
 
-// Update takes the signs that hold now. It returns the problems, one for each kind, in the order of All.
+// Update takes the signs that are present now, and returns the current problems: one for each kind,
+// in the order of All.
 func (l *List) Update(signs []Sign) (problems []Sign) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -101,7 +105,9 @@ func (l *List) Update(signs []Sign) (problems []Sign) {
 			continue
 		}
 		s.Text = strings.TrimSuffix(s.Text, ".")
-		l.since[s.Kind] = time.Time{} // a problem stays listed when another sign of its kind takes over
+		// Pretend that the sign has always been present. The problem then stays listed even if the
+		// next sign of its kind has a longer Patience.
+		l.since[s.Kind] = time.Time{}
 		if last := len(problems) - 1; last >= 0 && problems[last].Kind == s.Kind {
 			problems[last].Text += "; " + s.Text
 		} else {

@@ -3,8 +3,9 @@ package rate
 
 import "time"
 
-// Limiter is a token bucket whose tokens are time: each action has a cost, and the next action must wait
-// for that long. Unused time is saved for a burst. The zero value has saved as much as it may.
+// Limiter is a token bucket whose tokens are time: each action costs a duration, for which the next
+// action must wait. Unused time is saved, up to maxSaved, and allows a burst. The zero value is a
+// full bucket.
 type Limiter struct{ next time.Time }
 
 // Next returns when the next action is allowed.
@@ -23,7 +24,8 @@ func (l *Limiter) Take(now time.Time, cost, maxSaved time.Duration) bool {
 	return true
 }
 
-// Allows reports whether an action is allowed now. It drops the unused time beyond maxSaved.
+// Allows reports whether an action is allowed now, without spending anything. It discards saved
+// time beyond maxSaved.
 func (l *Limiter) Allows(now time.Time, maxSaved time.Duration) bool {
 	if earliest := now.Add(-maxSaved); l.next.Before(earliest) {
 		l.next = earliest
@@ -31,16 +33,17 @@ func (l *Limiter) Allows(now time.Time, maxSaved time.Duration) bool {
 	return !l.next.After(now)
 }
 
-// Spend delays the next action. A negative cost gives time back.
+// Spend delays the next action by cost. A negative cost is a refund.
 func (l *Limiter) Spend(cost time.Duration) { l.next = l.next.Add(cost) }
 
-// Window counts what has happened since a time. Its owner adds to Count, and compares it with a bound.
+// Window is a counter for a fixed time window. The caller adds to Count, and compares it with its
+// limit.
 type Window struct {
 	Since time.Time
 	Count int
 }
 
-// Renew begins a new count if the present one has lasted for length.
+// Renew starts a new window if the present one has lasted for length.
 func (w *Window) Renew(now time.Time, length time.Duration) {
 	if now.Sub(w.Since) >= length {
 		*w = Window{Since: now}

@@ -29,7 +29,7 @@ var (
 	ErrNoChannel                     = errors.New("memberlist: the member has no channel")
 )
 
-// Errors that have a Reason or an advice of their own.
+// Internal errors that have their own Reason or their own advice.
 var (
 	ErrNotForUs      = fmt.Errorf("%w: the key is right, but the message was changed, or is for another name or label", ErrDecrypt)
 	ErrOtherStream   = fmt.Errorf("%w: the frame was recorded on another stream, or was changed", ErrDecrypt)
@@ -37,12 +37,12 @@ var (
 	ErrOtherProtocol = errors.New("the client speaks another protocol")
 )
 
-// TimeoutError is an error that matches ErrTimeout. Its text names the goal of the wait.
+// TimeoutError is an error that matches ErrTimeout. Its value names what was being waited for.
 type TimeoutError string
 
 func (e TimeoutError) Error() string { return "timeout waiting for " + string(e) }
 
-// Timeout is the method of net.Error.
+// Timeout returns true, like the timeouts of package net.
 func (e TimeoutError) Timeout() bool { return true }
 
 func (e TimeoutError) Is(target error) bool {
@@ -52,12 +52,13 @@ func (e TimeoutError) Is(target error) bool {
 // MergeRejected wraps an error of the MergeDelegate.
 func MergeRejected(err error) error { return fmt.Errorf("%w: %w", ErrMergeRejected, err) }
 
-// MessageTooLarge returns the error for a message of n bytes if limit are allowed.
+// MessageTooLarge returns the error for a message of n bytes that exceeds limit.
 func MessageTooLarge(n, limit int) error {
 	return fmt.Errorf("%w: %d bytes, at most %d", ErrMessageTooLarge, n, limit)
 }
 
-// AsMalformed returns err, which says what is wrong with a frame or a label, as an error that matches ErrMalformed too.
+// AsMalformed wraps an error about a frame or a label so that it also matches ErrMalformed. The
+// text stays the same.
 func AsMalformed(err error) error { return malformedError{err} }
 
 type malformedError struct{ error }

@@ -1,14 +1,14 @@
-// Package reason lists why a packet, a message, a stream or a member is not used.
-// The protocol and the shell name these reasons; logs, metrics and documents print them.
-// It also declares the errors that several parts of the shell return.
+// Package reason lists the reasons for dropping a packet, a message or a stream, or for refusing a
+// member. Logs, metrics and the manual print them. It also declares the errors that several
+// packages of internal/shell return.
 package reason
 
-// Reason is why something was not used. Its String is the label "reason" of the metric
+// Reason is why something was dropped. Its String is the label "reason" of the metric
 // memberlist.dropped.
 type Reason uint8
 
 const (
-	// Packets and streams of which no message is read.
+	// Whole packets and streams that are dropped before a message is read.
 
 	Label Reason = iota
 	Decrypt
@@ -31,7 +31,7 @@ const (
 	Certificate
 	OwnCertificate
 
-	// Messages that are read and not used.
+	// Messages that are decoded and then dropped.
 
 	OtherNode
 	QueueFull
@@ -48,7 +48,7 @@ const (
 	Channel
 	NoChannel
 
-	// Members that are not taken in.
+	// Members that are not added to the member list.
 
 	Version
 	OtherCluster
@@ -86,7 +86,7 @@ func All() []Reason {
 // String returns the name, in lower case.
 func (r Reason) String() string { return list[r].name }
 
-// Meaning says in a sentence what was not used, and why.
+// Meaning explains to an operator what was dropped, and why.
 func (r Reason) Meaning() string { return list[r].meaning }
 
 // Advice says what an operator can do about it.

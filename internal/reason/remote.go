@@ -9,15 +9,16 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Says reports whether text, the error that the other end of a stream has sent, gives target as the reason.
-// It compares text, because the error message of the wire protocol has no code: hashicorp/memberlist v0.7.0
-// sends only text.
+// Says reports whether text, an error that the other end of a stream has sent, corresponds to
+// target. It has to compare text, because the error message of the wire protocol has no code:
+// hashicorp/memberlist sends only text.
 func Says(text string, target error) bool {
 	if _, ok := target.(IdentityError); ok || target == ErrNotForUs {
-		return strings.HasSuffix(text, target.Error()[1:]) // earlier releases begin ErrDecrypt with a capital
+		// Skip the first letter, which earlier releases capitalise in ErrDecrypt.
+		return strings.HasSuffix(text, target.Error()[1:])
 	}
 	if refused := strings.HasPrefix(text, ErrMergeRejected.Error()); refused || target == ErrMergeRejected {
-		return refused && target == ErrMergeRejected // the rest is the text of a delegate
+		return refused && target == ErrMergeRejected // the rest is arbitrary text from a delegate
 	}
 	if target == ErrPlainAndSerf {
 		return plainAndSerf.MatchString(text)
@@ -30,7 +31,7 @@ func Says(text string, target error) bool {
 	return false
 }
 
-// remoteReasons maps parts of the texts with which members refuse a stream to errors.
+// remoteReasons maps substrings of a remote node's error text to local errors.
 var remoteReasons = []struct {
 	text string
 	err  error
@@ -50,8 +51,9 @@ var remoteReasons = []struct {
 	{"larger than limit", ErrMalformed},
 }
 
-// These match a RemoteError with the text of a VersionError: of any, of one about the delegates, and of one between a
-// delegate with the version 0 and another.
+// These errors match a RemoteError that reports incompatible versions. ErrRemoteVersion matches all
+// of those, ErrDelegateVersion only those about delegate versions, and ErrPlainAndSerf only those
+// in which one side has delegate version 0.
 var (
 	ErrRemoteVersion   = errors.New("no common protocol version")
 	ErrDelegateVersion = errors.New("no common version of the delegates")

@@ -10,13 +10,14 @@ import (
 // Parallel is how many host names one caller looks up at a time. Each may need two sockets.
 const Parallel = 32
 
-// Slots has a value for each running look-up of a host name.
+// Slots is a semaphore that limits the concurrent look-ups of host names.
 type Slots chan struct{}
 
-// NewSlots returns room for Parallel look-ups.
+// NewSlots returns Slots for Parallel look-ups.
 func NewSlots() Slots { return make(Slots, Parallel) }
 
-// Each calls lookUp for all arguments, and waits for the calls. No IP address waits for a slot.
+// Each calls lookUp for every argument, and waits for all calls. Host names are looked up
+// concurrently, one per slot. IP addresses are handled first, and need no slot.
 func (slots Slots) Each(args []string, lookUp func(i int, arg string)) {
 	var names []int
 	for i, arg := range args {
@@ -39,19 +40,20 @@ func (slots Slots) Each(args []string, lookUp func(i int, arg string)) {
 
 type slotsKey struct{}
 
-// WithLookupLimit returns a context in which up to Parallel sources from ByLookup run at a time.
+// WithLookupLimit returns a context that lets at most Parallel ByLookup sources run at a time.
 func WithLookupLimit(ctx context.Context) context.Context {
 	return context.WithValue(ctx, slotsKey{}, NewSlots())
 }
 
-// ByLookup is Independent for a source that asks a name server.
+// ByLookup is like Independent, for a source that queries a name server. The source obeys the limit
+// of WithLookupLimit.
 func ByLookup(source Source) Source {
 	return Independent(func(ctx context.Context) ([]string, error) {
 		if slots, limited := ctx.Value(slotsKey{}).(Slots); limited {
 			select {
 			case slots <- struct{}{}:
 				defer func() { <-slots }()
-			case <-ctx.Done(): // source returns the error
+			case <-ctx.Done(): // source will return the context's error
 			}
 		}
 		return source(ctx)
@@ -64,9 +66,8 @@ func IsName(arg string) bool {
 	return !ip.IsValid()
 }
 
-// TimedOut reports whether any error in err is that of a silent name server. Other failures do not
-// count, because they can be permanent: a host may have no name server, or one that answers
-// SERVFAIL for names that it does not know.
+// TimedOut reports whether err contains a DNS timeout. It ignores other DNS failures, because they
+// can be permanent: a host may have no name server, or one that answers SERVFAIL for unknown names.
 func TimedOut(err error) bool {
 	switch err := err.(type) {
 	case *net.DNSError:

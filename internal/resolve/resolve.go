@@ -1,4 +1,4 @@
-// Package resolve finds the addresses that an argument of Join stands for.
+// Package resolve turns the arguments of Join into IP addresses and ports.
 package resolve
 
 import (
@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// systemConfig is the file of the system's resolver.
+	// systemConfig is the configuration file of the system's resolver.
 	systemConfig = "/etc/resolv.conf"
 
-	// tcpTimeout limits the question over TCP. System resolvers, too, give up on a
-	// server after this time.
+	// tcpTimeout limits a DNS query over TCP. System resolvers give up on a server after the same
+	// time.
 	tcpTimeout = 5 * time.Second
 
 	// maxConfig bounds, in bytes, how far a resolv.conf is read to find a name server.
@@ -31,34 +31,33 @@ const (
 	maxAddresses = 1024
 )
 
-// Resolver finds the addresses that an argument of Join stands for.
+// Resolver turns an argument of Join into addresses.
 type Resolver struct {
 	Port       uint16 // for arguments without a port
 	ConfigPath string // a file in the form of resolv.conf; empty means that of the system
 	System     Lookup
 
-	// FellBack is told that DNS over TCP failed and that System is asked instead.
+	// FellBack is called when DNS over TCP has failed and System is used instead.
 	FellBack func(host string, err error)
 }
 
 // Lookup is the type of net.Resolver.LookupNetIP.
 type Lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
-// ParseIP is netip.ParseAddr for addresses that users write. It also takes an IPv6 address in
-// brackets, because programs cut it from "[::1]:7946".
+// ParseIP is like netip.ParseAddr, but also accepts an IPv6 address in brackets, which programs get
+// by cutting the port off "[::1]:7946".
 func ParseIP(text string) (netip.Addr, error) {
 	if n := len(text); n > 2 && text[0] == '[' && text[n-1] == ']' {
 		text = text[1 : n-1]
 	}
-	if strings.ContainsAny(text, "[]") { // ParseAddr takes them for a part of the zone
+	if strings.ContainsAny(text, "[]") { // ParseAddr would accept them as part of a zone
 		return netip.Addr{}, errors.New("misplaced bracket")
 	}
 	return netip.ParseAddr(text)
 }
 
-// IPAddress returns the address that arg stands for if its host is an IP address. For a
-// host name, which DNS may answer differently each time, the result is invalid. An error
-// says that arg is malformed.
+// IPAddress returns the address in arg if its host is an IP address. For a host name it returns the
+// zero value, because DNS may answer differently each time. An error means that arg is malformed.
 func IPAddress(arg string, defaultPort uint16) (netip.AddrPort, error) {
 	_, host, port, err := split(arg, defaultPort)
 	if err != nil {
@@ -71,10 +70,9 @@ func IPAddress(arg string, defaultPort uint16) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(ip.Unmap(), port), nil
 }
 
-// Resolve returns the node name in arg, `[name/]host[:port]`, and the addresses that
-// the rest stands for: at least one unless err is set, without duplicates, in the
-// order in which to try them. It waits for DNS unless host is an IP address, and no
-// longer than ctx allows.
+// Resolve parses arg, `[name/]host[:port]`, and returns the node name and the addresses of the
+// host: at least one unless err is set, without duplicates, in the order in which to try them.
+// Unless host is an IP address, it waits for DNS as long as ctx allows.
 func (r *Resolver) Resolve(ctx context.Context, arg string) (name string, found []netip.AddrPort, err error) {
 	name, host, port, err := split(trimBrackets(arg), r.Port)
 	if err != nil {
@@ -101,8 +99,9 @@ func (r *Resolver) Resolve(ctx context.Context, arg string) (name string, found 
 	return name, found, nil
 }
 
-// trimBrackets removes stray brackets around a host without a port, as v0.7.0 does. They remain when a
-// program cuts a printed list, such as "[10.0.0.1 10.0.0.2]", or puts "[::1]" into brackets again.
+// trimBrackets removes stray brackets around a host without a port, as hashicorp/memberlist does.
+// Such brackets are left over when a program splits a printed list, such as "[10.0.0.1 10.0.0.2]",
+// or puts "[::1]" into brackets again.
 func trimBrackets(arg string) string {
 	at := strings.Index(arg, "/") + 1
 	host := strings.Trim(arg[at:], "[]")
@@ -158,8 +157,8 @@ func split(arg string, defaultPort uint16) (name, host string, port uint16, err 
 	return name, host, port, nil
 }
 
-// AdviseBrackets adds advice to an error about arg, if arg may be an IPv6 address and a port
-// without brackets. Such an argument cannot be refused, because "fd00::1:7946" is an address too.
+// AdviseBrackets adds a hint to err if arg could be an IPv6 address and a port whose brackets were
+// forgotten. Such an argument cannot be refused, because "fd00::1:7946" is also a valid address.
 func AdviseBrackets(arg string, err error) error {
 	host := arg[strings.Index(arg, "/")+1:]
 	colon := strings.LastIndex(host, ":")
@@ -173,7 +172,8 @@ func AdviseBrackets(arg string, err error) error {
 	return fmt.Errorf("%w; if %d is the port, write %v", err, meant.Port(), meant)
 }
 
-// RefuseDiscoveryPrefix returns an error with this library's spelling if an address has a prefix of Loki, Alloy or Thanos.
+// RefuseDiscoveryPrefix returns an error if address has a discovery prefix of Loki, Alloy or
+// Thanos, such as "dns+". The error shows what to write instead.
 func RefuseDiscoveryPrefix(address string) error {
 	switch prefix, rest, ok := strings.Cut(address, "+"); {
 	case !ok || rest == "":
@@ -185,8 +185,9 @@ func RefuseDiscoveryPrefix(address string) error {
 	return nil
 }
 
-// lookup asks DNS for a host name. The system knows its search domains and servers, and asks again over TCP
-// after a truncated answer. Only a program that names another file has its server asked first, for names with a dot.
+// lookup resolves a host name. Normally it leaves that to the system, which knows the search
+// domains and servers, and retries over TCP after a truncated answer. If ConfigPath names another
+// file and host contains a dot, lookup first asks that file's name server over TCP.
 func (r *Resolver) lookup(ctx context.Context, host string) ([]netip.Addr, error) {
 	if r.ConfigPath != "" && r.ConfigPath != systemConfig && strings.Contains(host, ".") {
 		ips, err := lookupOverTCP(ctx, r.ConfigPath, host)
@@ -212,8 +213,8 @@ func lookupOverTCP(ctx context.Context, path, host string) ([]netip.Addr, error)
 	defer cancel()
 	resolver := net.Resolver{
 		PreferGo: true,
-		// The resolver asks for a UDP connection to the servers that it knows. On the
-		// TCP connection that it gets instead, it speaks DNS over TCP.
+		// Ignore the network and the server that the resolver asks for. When it gets a TCP
+		// connection instead of UDP, it speaks DNS over TCP.
 		Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			var d net.Dialer
 			return d.DialContext(ctx, "tcp", server)
@@ -225,9 +226,8 @@ func lookupOverTCP(ctx context.Context, path, host string) ([]netip.Addr, error)
 	return resolver.LookupNetIP(ctx, "ip", host)
 }
 
-// firstNameServer returns host and port of the first name server in a file in the
-// form of resolv.conf. The address may be in brackets with a port behind, as OpenBSD
-// allows.
+// firstNameServer returns the host and port of the first name server in a resolv.conf. The address
+// may be in brackets and followed by a port, as OpenBSD allows.
 func firstNameServer(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -236,7 +236,7 @@ func firstNameServer(path string) (string, error) {
 	defer f.Close()
 	lines := bufio.NewScanner(io.LimitReader(f, maxConfig))
 	for lines.Scan() {
-		// The first field of a comment begins with # or ;.
+		// Comment lines are skipped too, because their first field begins with # or ;.
 		fields := strings.Fields(lines.Text())
 		if len(fields) < 2 || fields[0] != "nameserver" {
 			continue

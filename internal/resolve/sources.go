@@ -8,24 +8,26 @@ import (
 	"sync"
 )
 
-// A source returns once, so a slow part of a combined source would hold back the addresses of the
-// other parts. These are therefore offered early, through the context.
+// A seed source returns all its addresses at once, so one slow part of a combined source would
+// delay the addresses of the other parts. To avoid that, the parts run concurrently, and each
+// offers its addresses early through a callback in the context.
 //
-// The functions of a program take no part in that. They may share state with each other and with
-// callbacks, and may filter the addresses of a source that they wrap. So they run in turn on the
-// caller's goroutine, before any offer: see CallProgram.
+// Sources that the program has written are not run like that. They may share state with each other
+// and with callbacks, and may filter the addresses of a source that they wrap. So CallProgram runs
+// them one after another on the caller's goroutine, before anything is offered.
 
 // Source is seeds.Source.
 type Source = func(context.Context) ([]string, error)
 
 type offerKey struct{}
 
-// WithOffers returns a context in which Offer calls take, which must not wait.
+// WithOffers returns a context in which Offer calls take. take must not block.
 func WithOffers(ctx context.Context, take func(args []string)) context.Context {
 	return context.WithValue(ctx, offerKey{}, take)
 }
 
-// Offer passes on arguments for Join that are known before the work of ctx has ended.
+// Offer passes arguments for Join to the callback of WithOffers, if ctx has one, so that joining
+// can start before the whole source has returned.
 func Offer(ctx context.Context, args []string) {
 	if take := takerOf(ctx); take != nil && len(args) > 0 {
 		take(args)
@@ -37,14 +39,16 @@ func takerOf(ctx context.Context) func([]string) {
 	return take
 }
 
-// Independent marks a source that calls no source of the program, and so may run beside others.
+// Independent marks a source as safe to run concurrently with others, because it calls no source
+// that the program has written.
 func Independent(source Source) Source { return independent(source).ask }
 
 type independent Source
 
 func (source independent) ask(ctx context.Context) ([]string, error) { return source(ctx) }
 
-// OfProgram reports whether source is from neither Independent nor Combine.
+// OfProgram reports whether the program has written source: it comes from neither Independent nor
+// Combine.
 func OfProgram(source Source) bool {
 	return !isIndependent(source) && !isCombined(source)
 }
@@ -53,13 +57,14 @@ func isIndependent(source Source) bool { return sameCode(source, Independent(nil
 
 func isCombined(source Source) bool { return sameCode(source, Combine(nil)) }
 
-// sameCode reports whether a and b are values of one method.
+// sameCode reports whether a and b are method values of the same method.
 func sameCode(a, b Source) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }
 
-// Combine returns a source with the addresses of all parts in their order, each once, and with
-// their errors. The parts run in turn or, if the context takes offers, at the same time.
+// Combine returns a source that yields the addresses of all parts, in order and without duplicates,
+// and joins their errors. The parts run concurrently if the context is from WithOffers, and
+// otherwise one after another.
 func Combine(parts []Source) Source { return combined(parts).ask }
 
 type combined []Source
@@ -87,14 +92,16 @@ func (parts combined) ask(ctx context.Context) ([]string, error) {
 	return union(found), errors.Join(errs...)
 }
 
-// partsRequest asks a combined source for its parts, because a function has no fields.
+// partsRequest is a special context that makes a combined source store its parts here instead of
+// running them. A Source is a function, so its parts cannot be read directly.
 type partsRequest struct {
 	context.Context
 	parts []Source
 }
 
-// CallProgram calls the functions of the program within source. It returns a source that completes
-// this one answer without them, and so may get a context that takes offers.
+// CallProgram runs the parts of source that the program has written. It returns a source, for one
+// call, that reuses their results and adds those of the other parts. That source is safe to call
+// with a context from WithOffers.
 func CallProgram(ctx context.Context, source Source) Source {
 	if isIndependent(source) {
 		return source
@@ -102,8 +109,9 @@ func CallProgram(ctx context.Context, source Source) Source {
 	return start(ctx, source)
 }
 
-// start returns a source that waits for the answer of source. An independent part begins at once,
-// because a later function of the program may use up all the time of ctx.
+// start begins to run source, and returns a source that waits for the result. Independent parts
+// start at once in the background. Otherwise a slow source that the program has written could use
+// up the time of ctx before they run.
 func start(ctx context.Context, source Source) Source {
 	if isCombined(source) {
 		request := &partsRequest{Context: ctx}
@@ -128,7 +136,7 @@ func start(ctx context.Context, source Source) Source {
 	}
 }
 
-// call copies the answer of source, because the next one may use the same buffer.
+// call runs source and copies its result, because the next call may reuse the same slice.
 func call(ctx context.Context, source Source) ([]string, error) {
 	found, err := source(ctx)
 	return slices.Clone(found), err

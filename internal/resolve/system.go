@@ -9,15 +9,16 @@ import (
 	"time"
 )
 
-// Network is a transport in memory, on which the name of a node is a host name.
+// Network is an in-memory transport, on which node names serve as host names.
 type Network interface {
 	IPOfNode(name string) netip.Addr
 }
 
 type networkKey struct{}
 
-// On returns a context for the look-ups of a node with that transport. If the transport is a
-// Network, they ask no name server, unless the program has set net.DefaultResolver.Dial.
+// On returns the context for the look-ups of a node that uses transport. If the transport is a
+// Network, the look-ups contact no name server, unless the program has set
+// net.DefaultResolver.Dial.
 func On(ctx context.Context, transport any) context.Context {
 	if network, ok := transport.(Network); ok {
 		return context.WithValue(ctx, networkKey{}, network)
@@ -52,8 +53,9 @@ func LookupSRV(ctx context.Context, name string) ([]*net.SRV, error) {
 	return records, s.explain(name, err)
 }
 
-// system is a copy of net.DefaultResolver for one look-up. A shared Resolver passes one answer to
-// all callers that ask for a name together, and that is fatal if they are in different bubbles.
+// system is a private copy of net.DefaultResolver for one look-up. A shared Resolver merges
+// concurrent look-ups of the same name, which is a fatal error if the callers are in different
+// synctest bubbles.
 type system struct {
 	net.Resolver
 	network Network // replaces the name servers, unless nil
@@ -88,8 +90,8 @@ func (s *system) ipOfNode(name string) netip.Addr {
 	return s.network.IPOfNode(name)
 }
 
-// explain turns the failure of dialNothing into the answer that the name does not exist, and marks
-// the timeouts that package net does not recognise.
+// explain adjusts the error of a look-up. On a Network, any failure becomes "no such host". A
+// timeout in the C library, which package net does not recognise, is marked as a timeout.
 func (s *system) explain(name string, err error) error {
 	if err != nil && s.network != nil {
 		return &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
@@ -103,9 +105,10 @@ func (s *system) explain(name string, err error) error {
 // shortestTimeout is a little under a second, the shortest timeout that resolv.conf can set.
 const shortestTimeout = 900 * time.Millisecond
 
-// timedOutInLibc reports whether the C library's resolver has waited for a silent server. That
-// resolver has one error for silence, SERVFAIL and a closed port, so the duration decides. The
-// error depends on the last module in nsswitch.conf, and need not be marked as temporary.
+// timedOutInLibc reports whether failure is a timeout of the C library's resolver. That resolver
+// returns the same error for a timeout, SERVFAIL and a closed port, so only the elapsed time tells
+// them apart. The error depends on the last module in nsswitch.conf, and is not always marked as
+// temporary.
 func (s *system) timedOutInLibc(failure *net.DNSError) bool {
 	fromLibc := failure.Server == "" // Go's own resolver names the server
 	causeKnown := failure.IsNotFound || errors.Is(failure, context.Canceled)
@@ -118,8 +121,8 @@ func dialNothing(context.Context, string, string) (net.Conn, error) {
 	return nil, errors.ErrUnsupported
 }
 
-// closeOnCancel ends a question when its look-up is cancelled. Package net would go on waiting for
-// a silent server.
+// closeOnCancel wraps dial so that cancelling a look-up closes its connection. Otherwise package
+// net would keep waiting for a server that does not answer.
 func closeOnCancel(dial dialFunc) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -136,8 +139,9 @@ func closeOnCancel(dial dialFunc) dialFunc {
 	}
 }
 
-// closingOnce passes on only the first Close, which may be all that a program's connection allows.
-// A net.PacketConn remains one, because that is how package net tells UDP from TCP.
+// closingOnce wraps conn so that only the first Close reaches it, because a connection from the
+// program's dialer may not allow a second. The wrapper of a net.PacketConn is a net.PacketConn too,
+// because package net uses that to tell UDP from TCP.
 func closingOnce(conn net.Conn) net.Conn {
 	once := &onceConn{Conn: conn, close: sync.OnceValue(conn.Close)}
 	if packets, ok := conn.(net.PacketConn); ok {
@@ -163,11 +167,11 @@ func (c oncePacketConn) ReadFrom(b []byte) (int, net.Addr, error) { return c.pac
 func (c oncePacketConn) WriteTo(b []byte, to net.Addr) (int, error) { return c.packets.WriteTo(b, to) }
 
 // PrepareForBubbles makes package net create the channels that all look-ups share. Otherwise they
-// would belong to the bubble of the first look-up. PrepareForBubbles asks no name server.
+// would belong to the synctest bubble of the first look-up. It contacts no name server.
 func PrepareForBubbles() {
 	ctx := context.Background()
 	local := net.Resolver{PreferGo: true, Dial: dialNothing}
 	local.LookupHost(ctx, "localhost")               // the locks of resolv.conf and nsswitch.conf
-	local.LookupTXT(ctx, "localhost.")               // the former on Windows
+	local.LookupTXT(ctx, "localhost.")               // the resolv.conf lock on Windows
 	new(net.Resolver).LookupPort(ctx, "tcp", "http") // the limit on threads in the C library
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/swimguard/memberlist/internal/reason"
 )
 
-// FIPSOnly says that the process runs with GODEBUG=fips140=only. Go 1.25 tells that only by refusing a cipher.
-// Older versions of x/crypto do not refuse XChaCha20-Poly1305, so the users of version 2 must ask here.
+// FIPSOnly is true if the process runs with GODEBUG=fips140=only. In Go 1.25 the only way to find
+// out is to see whether a cipher is refused. Older versions of x/crypto do not refuse
+// XChaCha20-Poly1305, so code that uses version 2 must check FIPSOnly itself.
 var FIPSOnly = func() bool {
 	block, err := aes.NewCipher(make([]byte, 16))
 	if err == nil {
@@ -21,12 +22,12 @@ var FIPSOnly = func() bool {
 // FIPSForbids says why version 2 cannot be used.
 const FIPSForbids = "GODEBUG=fips140=only forbids encryption version 2 (XChaCha20-Poly1305)"
 
-// ErrFIPSOnly is the ErrDecrypt for a message in version 2.
+// ErrFIPSOnly is the ErrDecrypt for a version 2 message that arrives while FIPSOnly is true.
 var ErrFIPSOnly = fmt.Errorf("%w: %s", reason.ErrDecrypt, FIPSForbids)
 
-// newGCM returns the cipher of versions 0 and 1. With FIPSOnly it makes its own nonces, and puts them before the
-// ciphertext, where these versions have them. Otherwise that cipher is not used, because BoringCrypto lacks it and
-// because it moves each message once more.
+// newGCM returns the cipher for versions 0 and 1. With FIPSOnly, the cipher generates its own nonce
+// and puts it before the ciphertext, which matches the format of these versions. That variant is
+// used only then, because BoringCrypto lacks it and it costs an extra copy of each message.
 func newGCM(block cipher.Block) (cipher.AEAD, error) {
 	if FIPSOnly {
 		return cipher.NewGCMWithRandomNonce(block)

@@ -38,9 +38,9 @@ type RingKey struct {
 	Key                // for version 2
 
 	added      time.Time
-	chosen     atomic.Pointer[time.Time] // see Usage.Chosen
-	sealedOld  atomic.Uint64             // in versions 0 and 1
-	sealedNew  atomic.Uint64             // in version 2
+	chosen     atomic.Pointer[time.Time] // when it last became the primary key, or nil
+	sealedOld  atomic.Uint64             // messages encrypted in versions 0 and 1
+	sealedNew  atomic.Uint64             // messages encrypted in version 2
 	opened     atomic.Uint64
 	lastOpened atomic.Int64  // Unix nanoseconds
 	reported   atomic.Uint64 // how many of sealedOld and sealedNew the metric has counted
@@ -79,10 +79,10 @@ func (k *RingKey) CountOpened(now time.Time) {
 // Usage says how a key was used since it was added.
 type Usage struct {
 	Added          time.Time
-	Chosen         time.Time // by Use, or by a Set that has changed the primary key
+	Chosen         time.Time // when Use or Set last made it the primary key
 	LastOpened     time.Time // zero if Opened is 0
 	Sealed, Opened uint64
-	SealedOld      uint64 // those of Sealed in versions 0 and 1
+	SealedOld      uint64 // the part of Sealed that used versions 0 and 1
 }
 
 // Usage returns the counters of k.

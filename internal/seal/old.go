@@ -27,7 +27,8 @@ const (
 	BlockSize     = 16
 	OldHeaderLen  = 1 + sealNonceSize
 
-	// MaxIntact is the length of the buffers that Open reuses. UDP datagrams are shorter.
+	// MaxIntact is the length of the longest message that a failed Open is sure to leave unchanged.
+	// It is the size of Open's scratch buffers, and longer than any UDP datagram.
 	MaxIntact = 64 << 10
 )
 
@@ -58,7 +59,7 @@ func (k *RingKey) SealWithNonce(dst []byte, version uint8, nonce *[sealNonceSize
 	start := len(dst)
 	n := len(plaintext)
 	total := start + OldHeaderLen + n + padding + sealTagSize
-	// If this allocates, plaintext stays as it is in the old array.
+	// Growing is safe even if plaintext lies in dst: the old array stays unchanged.
 	dst = slices.Grow(dst, total-start)[:total]
 
 	// The plaintext is moved before the header is written, because it may lie where the
@@ -109,8 +110,9 @@ func (k *Ring) Open(b, aad []byte) (plaintext []byte, key *RingKey, err error) {
 		nonce, sealed = nil, b[1:]
 	}
 
-	// AEAD.Open clears its output when it fails. In place, this would destroy the message for the next key,
-	// and for a transport that delivers one buffer twice. So only a long message with one key is opened in place.
+	// AEAD.Open clears its output when it fails. Decrypting in place would therefore destroy the
+	// message for the next key, and for a transport that delivers one buffer twice. So decrypt in
+	// place only if the message is long and there is just one key.
 	dst := sealed
 	if len(b) <= MaxIntact {
 		scratch := scratchPool.Get().(*[MaxIntact]byte)

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 )
 
-// Ring is an ordered set of keys, the primary key first. The zero value is empty, and a nil Ring may be read as an
-// empty one. memberlist.Keyring documents the rules of its changes.
+// Ring is an ordered set of keys, the primary key first. The zero value is empty, and a nil Ring
+// can be read as an empty one. memberlist.Keyring documents the rules for changing it.
 type Ring struct {
 	// A change stores a new slice and never modifies the old one, so packets are encrypted
 	// and decrypted without a lock. Nil means empty.
@@ -171,8 +171,8 @@ func (k *Ring) change(f func(ring []*RingKey) ([]*RingKey, error)) error {
 	}
 }
 
-// indexKey returns the index of key in the ring, or -1. It compares all bytes of all
-// keys, so that the time it takes says nothing about them.
+// indexKey returns the index of key in the ring, or -1. It compares in constant time, so that
+// timing reveals nothing about the keys.
 func indexKey(ring []*RingKey, key []byte) int {
 	found := -1
 	for i := range ring {

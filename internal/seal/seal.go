@@ -1,8 +1,8 @@
-// Package seal has the keys of a node and the ciphers that use them: the Ring and its Source, versions 0 and 1 of
-// the encryption (old.go), and version 2.
+// Package seal encrypts and authenticates ("seals") packets and stream frames. It has a node's keys
+// (Ring, Source), encryption versions 0 and 1 (old.go), and version 2.
 //
-// Version 2 is XChaCha20-Poly1305 with counted nonces, and the rules that tell a fresh packet from a recorded
-// one. Of its types only Sealer reads a clock.
+// Version 2 is XChaCha20-Poly1305 with counter nonces, plus rules that tell a fresh packet from a
+// replay. Among its types, only Sealer reads a clock.
 //
 //	header = version[1] key[4] session[8] time[4] seq[4]
 //	packet = header ciphertext tag[16]
@@ -10,20 +10,21 @@
 //	nonce  = key session time seq index[4]       the index of the part; 0 in a packet
 //	aad    = version frame[1] len(label)[1] label previous to
 //
-// Numbers are big-endian. frame[1] is 0 for a packet, and counts the frames of a stream from 1.
-// previous is the header of the frame before, without its version. to is the name of the
-// recipient if the version is Addressed. The last part of a frame may be shorter, and its index
-// has the highest bit set.
+// Numbers are big-endian. frame[1] is 0 for a packet, and numbers the frames of a stream from 1.
+// "previous" is the header of the previous frame, without its version. "to" is the name of the
+// recipient if the version is Addressed. The last part of a frame may be shorter, and its index has
+// the highest bit set.
 //
 // # Limits of replay protection
 //
-// A node does not save its sessions, so it accepts once more the packets of the last 2 to 4 s
-// before its start, and more if the sender's clock is ahead. If the node restarts with its clock
-// over 30 s behind the sender's, a packet of any age looks new for a minute when the node's clock
-// reaches its time, unless the node has heard from that process since its start.
+// A node does not save its sessions, so it accepts replays of packets from the last 2 to 4 s before
+// its start, or from longer if the sender's clock is ahead. Suppose that the node restarts with its
+// clock over 30 s behind the sender's. A packet of any age then looks fresh for a minute when the
+// node's clock reaches the packet's time, unless the node has heard from that process since its
+// start.
 //
-// A node forgets the sessions beyond Sessions.Max. A sender's clock that was just set back can then
-// let a few seconds of packets in once more. Two nodes with the same name accept each other's
+// A node forgets the sessions beyond Sessions.Max. If a sender's clock was just set back, a few
+// seconds of its packets can then be replayed. Two nodes with the same name accept each other's
 // packets. A replayed ping gets an ack without gossip, and an old packet gets a challenge.
 //
 // A holder of the key can forge packets in another member's session. Nodes then drop that member's
@@ -40,7 +41,8 @@ import (
 	"golang.org/x/crypto/chacha20poly1305"
 )
 
-// The first byte of a header. Versions 0 and 1 are those of v0.7.0.
+// The values of a header's first byte in version 2. The values 0 and 1 are the encryption versions
+// of hashicorp/memberlist.
 const (
 	Unaddressed = 2 // every node with the key can open it
 	Addressed   = 3 // only a node with the recipient's name opens it
@@ -53,11 +55,12 @@ func IsVersion2(b []byte) bool { return len(b) > 0 && (b[0] == Unaddressed || b[
 const (
 	HeaderLen = 1 + 4 + 8 + 4 + 4
 	TagLen    = 16
-	Overhead  = HeaderLen + TagLen // of a packet
-	PartLen   = 64 << 10           // of the plaintext in one part of a frame
+	Overhead  = HeaderLen + TagLen // bytes that sealing adds to a packet
+	PartLen   = 64 << 10           // bytes of plaintext in one part of a frame
 )
 
-// Header begins a packet or a frame. No two are equal, because a Sender counts them.
+// Header begins a packet or a frame. Every header is unique, because a Sender gives each a new
+// sequence number.
 type Header [HeaderLen]byte
 
 func (h *Header) KeyID() [4]byte  { return [4]byte(h[1:]) }
@@ -68,14 +71,14 @@ func (h *Header) Time() int64 { return int64(binary.BigEndian.Uint32(h[13:])) }
 
 func (h *Header) seq() uint32 { return binary.BigEndian.Uint32(h[17:]) }
 
-// Key is what version 2 derives from a secret of any length. The ID tells nothing about the
-// secret. The cipher has a derived key, because versions 0 and 1 use the secret itself.
+// Key is a key for version 2, derived from a secret of any length. The ID reveals nothing about the
+// secret. The cipher uses a derived key, because versions 0 and 1 use the secret itself.
 type Key struct {
 	ID   [4]byte
 	aead cipher.AEAD
 }
 
-// NewKey derives a Key. With FIPSOnly it has only its ID.
+// NewKey derives a Key from secret. With FIPSOnly, the Key has an ID but no cipher.
 func NewKey(secret []byte) (Key, error) {
 	id, err := hkdf.Key(sha256.New, secret, nil, "memberlist key id", 4)
 	if err != nil {
@@ -92,22 +95,23 @@ func NewKey(secret []byte) (Key, error) {
 	return Key{[4]byte(id), aead}, err
 }
 
-// Scope says where a packet or frame is valid. It is authenticated, but not sent.
+// Scope is the context to which a packet or frame is bound. It is authenticated as additional data,
+// but not sent.
 type Scope struct {
 	Label    []byte
-	To       string // the name of the recipient; it counts only with an Addressed header
+	To       string // the name of the recipient; used only with an Addressed header
 	Frame    uint8  // 0 for a packet, 1 for the first frame of a stream, and so on
-	Previous Header // of the frame before; it counts from the second frame on
+	Previous Header // header of the previous frame; used from the second frame on
 }
 
-// Cipher seals or opens one packet or frame. It can be used again, and then allocates nothing.
+// Cipher seals or opens one packet or frame at a time. Reusing it allocates nothing.
 type Cipher struct {
 	aead  cipher.AEAD
 	nonce [chacha20poly1305.NonceSizeX]byte
 	aad   []byte
 }
 
-// Reset prepares c for what follows the header h.
+// Reset prepares c for the packet or frame with the header h.
 func (c *Cipher) Reset(key *Key, h *Header, s *Scope) {
 	c.aead = key.aead
 	copy(c.nonce[:], h[1:])
@@ -121,8 +125,8 @@ func (c *Cipher) Reset(key *Key, h *Header, s *Scope) {
 	}
 }
 
-// SetPart prepares c for a part of a frame. The nonce holds index and last, so an attacker cannot swap parts
-// or cut a frame short.
+// SetPart prepares c for a part of a frame. The nonce holds index and last, so an attacker cannot
+// swap parts or cut a frame short.
 func (c *Cipher) SetPart(index uint32, last bool) {
 	if last {
 		index |= 1 << 31
@@ -130,11 +134,12 @@ func (c *Cipher) SetPart(index uint32, last bool) {
 	binary.BigEndian.PutUint32(c.nonce[HeaderLen-1:], index)
 }
 
-// Seal appends ciphertext and tag to dst. plain may lie right behind dst. Seal must not be
-// called twice for the same header and part.
+// Seal appends ciphertext and tag to dst. plain may start at the end of dst, to encrypt in place.
+// Seal must not be called twice for the same header and part.
 func (c *Cipher) Seal(dst, plain []byte) []byte { return c.aead.Seal(dst, c.nonce[:], plain, c.aad) }
 
-// Open appends the plaintext to dst, which may be sealed[:0]. If it fails, it may overwrite the room behind dst.
+// Open appends the plaintext to dst, which may be sealed[:0]. If it fails, it may overwrite dst's
+// spare capacity.
 func (c *Cipher) Open(dst, sealed []byte) (plain []byte, ok bool) {
 	plain, err := c.aead.Open(dst, c.nonce[:], sealed, c.aad)
 	return plain, err == nil

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Policy says which versions a node sends and accepts. memberlist.SealPolicy documents the values.
+// Policy says which encryption versions a node sends and accepts. memberlist.SealPolicy documents
+// the values.
 type Policy uint32
 
 const (
@@ -15,11 +16,11 @@ const (
 	Required
 )
 
-// Sealer makes the headers of everything that this node sends in version 2.
+// Sealer makes the header of every packet and frame that this node encrypts with version 2.
 type Sealer struct {
 	created time.Time
 
-	mu     sync.Mutex // leaf
+	mu     sync.Mutex // no other lock is taken under it
 	sender Sender
 
 	skew atomic.Int64 // seconds that tests add to the wall clock
@@ -48,7 +49,7 @@ func (s *Sealer) Begin(c *Cipher, key *RingKey, scope *Scope) Header {
 	return h
 }
 
-// MadeRecently reports whether this node has made h within the last seal.ProofTime seconds.
+// MadeRecently reports whether this node has made h within the last ProofTime seconds.
 func (s *Sealer) MadeRecently(now Time, h *Header) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,17 +19,19 @@ const (
 	// sequence numbers fits into an int32.
 	sessionLen = 1 << 31
 
-	// maxJump is how many seconds the two clocks may move apart within a session. More means that
-	// the wall clock was set, or that the machine was suspended or restored from a snapshot. Two
-	// copies of a snapshot would use the same nonces.
+	// maxJump is how many seconds wall clock and uptime may drift apart before a new session
+	// starts. A larger jump means that the wall clock was set, or that the machine was suspended or
+	// restored from a snapshot. Without a new session, two copies of a snapshot would use the same
+	// nonces.
 	maxJump = 5
 
-	// ProofTime is how many seconds the answer to a challenge may take.
+	// ProofTime is how many seconds the answer to a challenge (a check against replays) may take.
 	ProofTime = 5
 )
 
-// Sender makes the headers of one node. They belong to a session, which has a random number. Within
-// a session the sequence number counts up and the wall clock does not jump. The zero value is ready for use.
+// Sender makes the headers of one node. Each header belongs to a session with a random ID. Within a
+// session, the sequence number counts up and the wall clock does not jump. The zero value is ready
+// for use.
 type Sender struct {
 	session uint64
 	seq     uint32
@@ -57,8 +59,8 @@ func (s *Sender) Next(now Time, key *Key, addressed bool) (h Header) {
 	return h
 }
 
-// MadeRecently reports whether h is from the present session, and at most ProofTime old. A
-// message that quotes such a header was made after it, so it is no old recording.
+// MadeRecently reports whether h is from the present session, and at most ProofTime old. A message
+// that quotes such a header was made after it, so it cannot be an old replay.
 func (s *Sender) MadeRecently(now Time, h *Header) bool {
 	sessionLasts := s.left > 0 && abs(now.start()-s.start) <= maxJump
 	return sessionLasts && h.Session() == s.session && now.Unix-h.Time() <= ProofTime

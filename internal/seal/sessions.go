@@ -1,50 +1,62 @@
 package seal
 
+// This file detects replayed packets. For each sender's session, a node remembers the recent
+// sequence numbers and the offset of the sender's clock. It refuses a packet that it has seen or
+// that is too old. If the clocks disagree, it cannot tell the packet's age, so the caller sends a
+// challenge, whose answer reveals the sender's clock.
+
 import "cmp"
 
-// Result says whether a packet may be used.
+// Result says whether a packet is fresh or may be a replay.
 type Result uint8
 
 const (
 	Fresh    Result = iota // the packet is new
-	Replay                 // the packet has arrived before, or comes too late to tell
-	Unproven               // the packet is a recording, or one of the two clocks is wrong: see Sessions.Prove
+	Replay                 // the packet has arrived before, or is too old to check
+	Unproven               // a replay or a wrong clock; a challenge can tell which
 )
 
 // Times in seconds.
 const (
-	// MaxAge is how long a packet may be on its way, and how far clocks may differ without a proof.
+	// MaxAge is how long a packet may be in transit, and how far two clocks may differ before a
+	// challenge is needed.
 	MaxAge = 30
 
-	// keepTime is how long a silent session is kept, by both clocks. A minute would do if all clocks ran. But
-	// the clocks of a suspended machine may stand still, and its last packets look new when it goes on.
+	// keepTime is how long a silent session is kept, by both uptime and wall clock. A minute would
+	// be enough if clocks never stopped. But a suspended machine's clocks may stand still, and the
+	// last packets before the suspension look fresh when it resumes.
 	keepTime = 3600
 
 	sweepInterval = 60
 )
 
-// Sessions is what a node remembers about the senders of its packets. It must only be given headers that
-// are authenticated. The zero value is ready for use.
+// Sessions holds what a node remembers about each sender, to detect replays. Pass it only
+// authenticated headers. The zero value is ready for use.
 type Sessions struct {
-	Max int // sessions that are kept; only a holder of the key can make more
+	Max int // the most sessions to keep; only a holder of the key can create sessions
 
 	known map[uint64]*session
-	swept int64 // Uptime
-	began int64 // Time.start at the first packet; setting the clock back later must not make recordings fresh
+	swept int64 // Uptime at the last sweep
+	// began is Time.start at the first packet. It stays fixed, so that setting the clock back does
+	// not make replays look fresh.
+	began int64
 
-	// No forgotten session has had a packet after this time. Unix is by the senders' clocks.
+	// forgotten is the time of the newest packet of any forgotten session. Its Unix field is a
+	// reading of that sender's clock.
 	forgotten Time
 }
 
 type session struct {
 	window
-	start     int64 // the sender's clock when this node was created
-	floor     int64 // packets with a time up to this may have been used before the session was forgotten
+	start int64 // what the sender's clock showed when this node was created
+	// Packets with a time up to floor are refused, because they may have been accepted before this
+	// session was forgotten or this node started.
+	floor     int64
 	lastFresh int64 // Uptime at the last fresh packet
-	newest    int64 // the highest time in a fresh packet or a proof
+	newest    int64 // the highest time in a fresh packet or an answer to a challenge
 }
 
-// Validate returns the verdict on a packet, and remembers a Fresh one.
+// Validate checks whether a packet is a replay, and remembers it if it is Fresh.
 func (s *Sessions) Validate(now Time, h *Header) Result {
 	if now.Uptime-s.swept >= sweepInterval {
 		s.sweep(now)
@@ -52,7 +64,7 @@ func (s *Sessions) Validate(now Time, h *Header) Result {
 	s.began = cmp.Or(s.began, now.start())
 	sent := h.Time()
 	from := s.known[h.Session()]
-	floor := max(s.forgotten.Unix, s.began-2) // -2 as in tooOld
+	floor := max(s.forgotten.Unix, s.began-2) // -2 allows for rounding, as tooOld does
 	switch {
 	case from == nil && (!fitsOwnClock(now, sent) || sent <= floor):
 		return Unproven
@@ -73,8 +85,9 @@ func (s *Sessions) Validate(now Time, h *Header) Result {
 	return Fresh
 }
 
-// refusal returns the verdict on a packet that the session does not admit. A holder of the key can forge
-// a number or a time that shuts the true sender out. So a session that has become silent asks for a proof.
+// refusal returns the Result for a packet that the session does not accept. A holder of the key can
+// forge a sequence number or time that locks the real sender out. So after MaxAge without a fresh
+// packet, the result is Unproven, and a challenge can repair the session.
 func (s *session) refusal(now Time) Result {
 	if s.silent(now) {
 		return Unproven
@@ -84,9 +97,9 @@ func (s *session) refusal(now Time) Result {
 
 func (s *session) silent(now Time) bool { return now.Uptime-s.lastFresh > MaxAge }
 
-// tooOld reports whether a packet was sent more than MaxAge ago, or before this node was created: an
-// earlier process may have used it then. start and sent are readings of the same clock. They are rounded
-// to seconds, so start may be one too high.
+// tooOld reports whether a packet was sent more than MaxAge ago, or before this node was created
+// (an earlier process may have accepted it). start, the node's creation time, and sent are readings
+// of the same clock. They are rounded to seconds, so start may be one too high.
 func tooOld(now Time, start, sent int64) bool {
 	return sent < start+now.Uptime-MaxAge || sent < start-1
 }
@@ -97,11 +110,12 @@ func fitsOwnClock(now Time, sent int64) bool {
 	return !tooOld(now, now.start(), sent) && sent <= now.Unix+MaxAge
 }
 
-// Prove notes that the packet with the header h answers this node's challenge, and so was made
-// after it. So the sender's clock is known, however wrong it is.
+// Prove records that the packet with the header h answers this node's challenge. The packet must be
+// newer than the challenge, so it shows the offset of the sender's clock, however wrong that clock
+// is.
 func (s *Sessions) Prove(now Time, h, challenge *Header) {
-	// An attacker may have held the answer back, to make the sender's older packets look newer. One
-	// second of difference may come from rounding.
+	// Add the time since the challenge, less one second for rounding. An attacker may have delayed
+	// the answer to make the sender's older packets look newer.
 	start := h.Time() - now.Uptime + max(0, now.Unix-challenge.Time()-1)
 	from := s.known[h.Session()]
 	if from == nil {
@@ -110,13 +124,14 @@ func (s *Sessions) Prove(now Time, h, challenge *Header) {
 			from.floor = start + s.forgotten.Uptime + 1
 		}
 	} else if from.silent(now) && !from.isNewest(h.seq()) {
-		from.restart(h.seq()) // h is newer than all admitted packets of the sender, so the top of the window was forged
+		// h is the sender's newest packet, so the higher number in the window was forged.
+		from.restart(h.seq())
 	}
 	from.admit(h.seq())
 	from.start = start
 	from.lastFresh = now.Uptime
 	from.newest = max(from.newest, h.Time())
-	from.floor = min(from.floor, h.Time()+MaxAge) // a higher one was forged
+	from.floor = min(from.floor, h.Time()+MaxAge) // a higher floor comes from a forged packet
 }
 
 // Len returns the number of sessions that are kept.

@@ -21,10 +21,11 @@ type Source struct {
 	ring *Ring
 	log  *logs.Logger
 
-	// lock is full from the start of a call of ask until the call has returned and its answer has been
-	// used. So an old answer never replaces a new one, and a source that hangs holds one goroutine.
+	// lock is held from the start of a call of ask until the call has returned and its answer has
+	// been used. So an old answer never replaces a newer one, and a source that hangs blocks only
+	// one goroutine.
 	lock   chan struct{}
-	warned atomic.Bool // the log has named a key file that is open to all
+	warned atomic.Bool // the warning about a key file's permissions has been logged
 
 	failure atomic.Pointer[string] // the error of the last call of ask, or nil
 }
@@ -32,7 +33,8 @@ type Source struct {
 // sourceInContext is the context key under which ReadFile finds the Source in its context.
 type sourceInContext struct{}
 
-// OpenSource gives the first keys to ring. It fails only if ring stays empty.
+// OpenSource returns a Source, and loads the first keys into ring. It fails only if ring stays
+// empty.
 func OpenSource(ask func(context.Context) ([][]byte, error), ring *Ring, log *logs.Logger) (*Source, error) {
 	s := &Source{ask: ask, ring: ring, log: log, lock: make(chan struct{}, 1)}
 	if err := s.Load(context.Background(), func(f func()) bool { go f(); return true }); err != nil {
@@ -44,15 +46,16 @@ func OpenSource(ask func(context.Context) ([][]byte, error), ring *Ring, log *lo
 	return s, nil
 }
 
-// Load asks the source once. It does not wait for a source that ignores its context. start runs a function
-// on a new goroutine, or returns false because Shutdown has begun.
+// Load calls the source once, and puts its keys into the ring. It returns at the timeout even if
+// the source ignores its context. start must run a function on a new goroutine, or return false if
+// Shutdown has begun.
 func (s *Source) Load(ctx context.Context, start func(func()) bool) (err error) {
 	caller := ctx
 	defer func() {
 		if err == nil {
 			s.failure.Store(nil)
 		} else if err != reason.ErrShutdown {
-			if caller.Err() == nil { // otherwise the source is not to blame
+			if caller.Err() == nil { // a cancellation by the caller is not the source's fault
 				s.failure.Store(backport.New("KeySource: " + logs.Escape(err.Error())))
 			}
 			err = fmt.Errorf("memberlist: KeySource: %w", err)
@@ -112,7 +115,8 @@ func (s *Source) Failure() string {
 	return ""
 }
 
-// ReadFile reads a file of keys. If a Source has made ctx, it logs once that the file is open to all.
+// ReadFile reads a file of keys. If ctx comes from a Source, it warns once if all users can read or
+// write the file.
 func ReadFile(ctx context.Context, path string) ([][]byte, error) {
 	keys, err := keyfile.Read(path)
 	s, fromSource := ctx.Value(sourceInContext{}).(*Source)

@@ -1,13 +1,14 @@
 package seal
 
-// windowLen is how far a packet may be overtaken. A sender counts its packets to all recipients
-// together, so one message to each of 1,000 members uses most of it.
+// windowLen is by how many sequence numbers a packet may arrive out of order. A sender numbers its
+// packets to all recipients together, so one message to each of 1,000 members uses most of the
+// window.
 const windowLen = 1024
 
 // window remembers which of the last windowLen sequence numbers have arrived.
 type window struct {
 	top  uint32                 // the highest number that has arrived
-	seen [windowLen / 64]uint64 // a bit for each, at seq % windowLen
+	seen [windowLen / 64]uint64 // one bit per number, at seq % windowLen
 }
 
 func (w *window) isNewest(seq uint32) bool { return int32(seq-w.top) > 0 }
@@ -31,7 +32,7 @@ func (w *window) admit(seq uint32) bool {
 	return first
 }
 
-// restart makes seq the highest number, and refuses it and all below.
+// restart makes seq the highest number, and marks it and all lower numbers as seen.
 func (w *window) restart(seq uint32) {
 	w.top = seq
 	for i := range w.seen {

@@ -1,29 +1,33 @@
-// Package sketch finds the difference between two large sets from a few bytes for each element in which
-// they differ. It is the rateless invertible Bloom lookup table of Yang, Gilad and Alizadeh (SIGCOMM 2024).
+// Package sketch finds the difference between two large sets from a few bytes for each element in
+// which they differ. It is the rateless invertible Bloom lookup table of Yang, Gilad and Alizadeh
+// (SIGCOMM 2024).
 //
-// A sketch is a row of symbols. Symbol i holds each element with the probability 1/(1+i/2). The value of an
-// element alone decides which symbols hold it. So symbol 0 holds the whole set, and the beginning of a sketch is
-// a sketch too:
+// A sketch is a row of symbols. Symbol i holds each element with the probability 1/(1+i/2). The
+// value of an element alone decides which symbols hold it. So symbol 0 holds the whole set, and the
+// beginning of a sketch is a sketch too:
 //
 //	symbol      0     1     2     3     4
 //	elements    abcd  abd   bc    d     a
 //
-// If one sketch is subtracted from another, the common elements cancel out. A symbol with a single element
-// then shows that element. Taking it out of its other symbols leaves more symbols with a single element, and so on.
+// If one sketch is subtracted from another, the common elements cancel out. A symbol with a single
+// element then shows that element. Taking it out of its other symbols leaves more symbols with a
+// single element, and so on.
 //
 // Members exchange symbols, so every number in this package is part of the protocol.
 package sketch
 
 import "math"
 
-// Symbol sums up some elements.
+// Symbol is one cell of a sketch. It combines some of the elements.
 type Symbol struct {
 	Sum   uint64 // XOR of the elements
 	Check uint32 // XOR of their checksums
-	Count int16  // how many there are, modulo 2^16; in a difference, those subtracted count negative
+	// Count is the number of elements, modulo 2^16. In a difference, each subtracted element counts
+	// as -1.
+	Count int16
 }
 
-// Sketch is the first symbols of a set. All zeros are the empty set.
+// Sketch is the first len(s) symbols of a set. All zeros represent the empty set.
 type Sketch []Symbol
 
 // Add adds an element that is not in the set.
@@ -55,10 +59,11 @@ func (s Sketch) Subtract(other Sketch) {
 	}
 }
 
-// Decode takes the elements out of a difference and returns them. ok is false if the sketch is too short
-// for all of them, or is no sketch of a set. Decode returns at most one element for each symbol.
+// Decode removes the elements from the sketch of a difference, and returns them. ok is false if the
+// sketch is too short to reveal all of them, or is invalid. Decode returns at most one element per
+// symbol.
 func (s Sketch) Decode() (elements []uint64, ok bool) {
-	todo := make([]int, len(s)) // places of symbols that may be single
+	todo := make([]int, len(s)) // indexes of the symbols that may hold a single element
 	for i := range todo {
 		todo[i] = i
 	}
@@ -83,8 +88,9 @@ func (s Sketch) Decode() (elements []uint64, ok bool) {
 	return elements, len(s) > 0
 }
 
-// Estimate returns about how many elements a difference has. The more there are, the further the count of each
-// symbol strays from its share of symbol 0. With 32 symbols the result is off by a quarter on average.
+// Estimate returns the approximate number of elements in a difference. The more elements there are,
+// the further each symbol's count deviates from its expected share of the count of symbol 0. With
+// 32 symbols the result is off by a quarter on average.
 func (s Sketch) Estimate() int {
 	if len(s) < 2 {
 		return 0
@@ -105,14 +111,15 @@ func Needed(elements int) int {
 	return int(1.4*d+3*math.Sqrt(d)) + 16
 }
 
-// walk visits the symbols that hold one element, from symbol 0 on.
+// walk iterates over the symbols that contain a given element, starting at symbol 0.
 type walk struct {
 	position int
-	state    uint64 // of a SplitMix64 generator that begins at the element
+	state    uint64 // state of a SplitMix64 generator, seeded with the element
 }
 
-// next jumps over the symbols without the element (section 4.2 of the paper). The arithmetic has no product
-// inside a sum, because some processors would round that once and others twice.
+// next advances to the next symbol that contains the element (section 4.2 of the paper). The
+// formula avoids the form a*b+c: CPUs with fused multiply-add round that differently, so members
+// would disagree.
 func (w *walk) next() {
 	w.state += 0x9e3779b97f4a7c15
 	u := float64(Mix(w.state)>>11+1) / (1 << 53) // 0 < u ≤ 1

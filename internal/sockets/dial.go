@@ -9,19 +9,24 @@ import (
 	"time"
 )
 
-// headStart is how long a dial from the bound address runs alone. RFC 8305 gives IPv6 as long.
+// headStart is how long the dial from the bound address runs before a second dial starts. RFC 8305
+// (Happy Eyeballs) gives IPv6 the same head start.
 const headStart = 250 * time.Millisecond
 
-// Dial opens a TCP connection to addr for a node that listens at bound, which may be invalid or unspecified.
+// Dial opens a TCP connection to addr for a node that listens at bound, which may be invalid or
+// unspecified.
 //
-// The connection comes from bound, because firewalls and members know the node by that address. But bound may not
-// reach addr, for example if it is on loopback or in another network. So if that dial fails or is slow, Dial also
-// tries the address that the system chooses.
+// It uses bound as the source address, because firewalls and members know the node by that address.
+// But addr may be unreachable from bound, for example if bound is on loopback or in another
+// network. So if that dial fails or is slow, Dial also tries the source address that the system
+// chooses.
 func Dial(ctx context.Context, bound netip.Addr, addr string) (net.Conn, error) {
 	return dial(ctx, bound, addr, func(syscall.RawConn) error { return nil })
 }
 
-// DialMarked returns a Dial for a connection that carries few bytes, and whose other end wants to know whether it has passed a proxy: see Marked.
+// DialMarked returns a function like Dial whose connections announce size as their maximum segment
+// size. With Marked, the other end can then tell whether the connection has passed a proxy. Use it
+// only for connections that carry few bytes.
 func DialMarked(size int) func(context.Context, netip.Addr, string) (net.Conn, error) {
 	return func(ctx context.Context, bound netip.Addr, addr string) (net.Conn, error) {
 		return dial(ctx, bound, addr, func(c syscall.RawConn) error { return mark(c, size) })
@@ -49,7 +54,7 @@ func dial(ctx context.Context, bound netip.Addr, addr string, prepare func(sysca
 	}
 	fromBound := func(ctx context.Context) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
 	if bound.IsLoopback() && source.IsLoopback() && bound.Is4() == source.Is4() {
-		return fromBound(ctx) // one loopback address reaches as far as another
+		return fromBound(ctx) // a second dial from another loopback address would not help
 	}
 	return prefer(ctx, fromBound, plain)
 }
@@ -58,9 +63,10 @@ type dialFunc func(context.Context) (net.Conn, error)
 
 var errNotTried = errors.New("not tried")
 
-// prefer returns the connection that is established first. The second dial begins after headStart, or when the first
-// has failed. A refusal of the first dial may tell of a crash. So the second then has only headStart, and the
-// refusal is the error. Both dials have ended when prefer returns.
+// prefer races two dials, and returns the connection that is established first. The second dial
+// starts after headStart, or as soon as the first fails. If the first is refused, which may
+// indicate a crash, prefer returns that error unless the second succeeds within headStart. Both
+// dials have ended when prefer returns.
 func prefer(ctx context.Context, first, second dialFunc) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

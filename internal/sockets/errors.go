@@ -12,7 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/reason"
 )
 
-// Windows has other numbers for these errors than package syscall. No other system uses them.
+// The Windows numbers of ECONNABORTED, ECONNRESET and ECONNREFUSED differ from those in package
+// syscall. No other system uses these numbers.
 const (
 	windowsAborted = syscall.Errno(10053)
 	windowsReset   = syscall.Errno(10054)
@@ -36,12 +37,13 @@ func Refused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, windowsRefused)
 }
 
-// PortClosed is Refused, but also believes what TypeDialError has read in a text. That is too weak to declare a member dead.
+// PortClosed is like Refused, but also accepts a refusal that TypeDialError has inferred from an
+// error's text. That evidence is too weak to declare a member dead.
 func PortClosed(err error) bool { return Refused(err) || errors.Is(err, errClosedPort) }
 
-// FoundNobody reports whether a transport's dial has failed before it had a connection, for
-// whatever cause. The dial of a program's own transport may include a handshake, so an error that
-// does not show which step has failed counts as an answer.
+// FoundNobody reports whether a dial has failed, for any reason, before a connection was
+// established. A custom transport's dial may include a handshake, so the result is false if the
+// error does not show which step has failed.
 func FoundNobody(err error) bool {
 	if errors.As(err, new(*reason.Error)) || errors.Is(err, ErrAccepted) {
 		return false
@@ -57,13 +59,14 @@ func FoundNobody(err error) bool {
 }
 
 // connectOps are the values of net.OpError.Op for opening a connection: directly, through SOCKS,
-// and through an HTTP proxy. Unlike the causes, they are the same on all systems.
+// and through an HTTP proxy. Unlike the underlying errors, they are the same on all systems.
 var connectOps = []string{"dial", "socks connect", "proxyconnect"}
 
-// NotConnected makes FoundNobody true for the error of a dialer that only opens a connection.
+// NotConnected tags err so that FoundNobody is true for it. Use it for dialers that only open a
+// connection, without a handshake.
 func NotConnected(err error) error {
 	if FoundNobody(err) {
-		return err // callers may assert its type
+		return err // unwrapped, because callers may assert its type
 	}
 	return reason.Tag(err, errNotConnected)
 }
@@ -76,8 +79,9 @@ var (
 	errNotConnected = errors.New("no connection was opened")
 )
 
-// TypeDialError gives a type to the error of a program's own transport or dialer, if that has kept only the text of its
-// cause, as a SOCKS proxy does. The transports of this library return typed errors, which need no such help.
+// TypeDialError classifies the error of a custom transport or dialer by its text, if the error has
+// lost the type of its cause, as with a SOCKS proxy. The transports of this library return typed
+// errors, which need no classification.
 func TypeDialError(err error) error {
 	cause := err
 	for errors.Unwrap(cause) != nil {

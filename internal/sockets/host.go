@@ -11,7 +11,7 @@ type hostAddr struct {
 	link string // the name of its interface
 }
 
-// hostAddrs leaves out the addresses that the system does not tell.
+// hostAddrs returns the addresses of this host. It skips interfaces that cannot be read.
 func hostAddrs() (all []hostAddr) {
 	links, _ := net.Interfaces()
 	for _, link := range links {
@@ -25,8 +25,8 @@ func hostAddrs() (all []hostAddr) {
 	return all
 }
 
-// sourceFor returns the address from which the system sends to another. The result is invalid if there is no
-// route. sourceFor sends nothing.
+// sourceFor returns the local address that the system would use to reach to, or the zero value if
+// there is no route. It sends nothing.
 func sourceFor(to netip.AddrPort) netip.Addr {
 	if !to.IsValid() {
 		return netip.Addr{}
@@ -39,8 +39,8 @@ func sourceFor(to netip.AddrPort) netip.Addr {
 	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
-// InZoneOf gives a link-local address without a zone the zone of bound. Members announce no zones, because
-// a zone is the name of an interface of one host.
+// InZoneOf adds the IPv6 zone of bound to a link-local address that has none. Members do not
+// advertise zones, because a zone names an interface of one host.
 func InZoneOf(bound netip.Addr, to netip.AddrPort) netip.AddrPort {
 	if a := to.Addr(); bound.Zone() != "" && a.Zone() == "" && a.IsLinkLocalUnicast() {
 		return netip.AddrPortFrom(a.WithZone(bound.Zone()), to.Port())
@@ -48,8 +48,8 @@ func InZoneOf(bound netip.Addr, to netip.AddrPort) netip.AddrPort {
 	return to
 }
 
-// Zoned gives a link-local address of this host the zone of its interface. A listener of package net on Linux
-// does not tell the zone with which it was bound.
+// Zoned adds the zone of its interface to a link-local address of this host. On Linux, a listener
+// of package net does not report the zone with which it was bound.
 func Zoned(own netip.AddrPort) netip.AddrPort {
 	if !own.Addr().IsLinkLocalUnicast() {
 		return own

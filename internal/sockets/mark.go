@@ -1,22 +1,26 @@
 package sockets
 
-// A mark is a maximum segment size below that of any usual path. Firewalls and NATs pass it on in the first
-// packet of a connection. A proxy opens a connection of its own, with the usual size.
+// Crash detection must know whether a connection is direct, because a proxy can close or refuse
+// connections while the member is alive. So the dialer sets a mark: a TCP maximum segment size
+// (MSS) below that of any normal path. Firewalls and NATs pass it on in the SYN packet. A proxy
+// opens its own connection, with a normal MSS.
 const (
-	// Mark passes the firewalls that drop small sizes: up to 500 against "SACK Panic", or all below defaultSegment.
+	// Mark is the MSS that this release announces. It must not be much lower: some firewalls drop a
+	// SYN with an MSS of up to 500 (against the "SACK Panic" attack), or below defaultSegment.
 	Mark = 600
 
-	// An older release sees a mark only if the system reports FormerMark or less. With TCP timestamps, it does so
-	// for FormerMarkWithTimestamps too, which passes the rule against "SACK Panic".
+	// Older releases recognise a mark only if the system reports an MSS of FormerMark or less. With
+	// TCP timestamps, Linux reports FormerMarkWithTimestamps as FormerMark, and the higher value
+	// passes the firewall rule against "SACK Panic".
 	FormerMark               = 500
 	FormerMarkWithTimestamps = FormerMark + timestampsLen
 
 	defaultSegment = 536 // RFC 9293, section 3.7.1
-	timestampsLen  = 12  // Linux takes this option off the size that it reports
+	timestampsLen  = 12  // Linux subtracts the timestamps option from the MSS that it reports
 )
 
-// isMark judges the segment size that the system reports. The default tells nothing: gVisor reports it for every
-// connection, and SYN cookies round a mark down to it.
+// isMark reports whether the MSS that the system reports is a mark. known is false for the default
+// MSS, because gVisor reports it for every connection, and SYN cookies round a mark down to it.
 func isMark(size int) (marked, known bool) {
 	known = size > 0 && size != defaultSegment && size != defaultSegment-timestampsLen
 	return known && size <= Mark, known

@@ -11,19 +11,21 @@ import (
 	"github.com/swimguard/memberlist/internal/resolve"
 )
 
-// lookupTimeout is short, because the start of a node waits for the answer and can do without it.
+// lookupTimeout is short, because the look-up delays the start of a node, and the node can start
+// without the result.
 const lookupTimeout = 2 * time.Second
 
 // Loopback is 127.0.0.1.
 var Loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-// Named returns the address of this host that a program means by text: a host name or an IP address,
-// perhaps with a port or between spaces. It prefers IPv4. The result is invalid if there is none.
+// Named returns the local address that text names. text is a host name or an IP address, and may
+// have a port or surrounding spaces. Named prefers IPv4, and returns the zero value if text names
+// no address of this host.
 func Named(ctx context.Context, text string) netip.Addr {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	return named(text, hostAddrs(), func(host string) []netip.Addr {
-		found, _ := resolve.LookupNetIP(ctx, "ip", host) // a name that does not resolve names no address
+		found, _ := resolve.LookupNetIP(ctx, "ip", host) // an error just means no addresses
 		return found
 	})
 }
@@ -46,7 +48,8 @@ func named(text string, own []hostAddr, lookup func(host string) []netip.Addr) (
 		found = lookup(text)
 	}
 	for _, ip := range found {
-		// Loopback is left out: Debian resolves the host's own name to 127.0.1.1, and other hosts do not.
+		// Skip loopback addresses: Debian resolves the host's own name to 127.0.1.1, which other
+		// hosts cannot reach.
 		ip = ip.Unmap()
 		usable := ip.IsGlobalUnicast() && slices.ContainsFunc(own, func(a hostAddr) bool { return a.addr == ip })
 		if usable && (!best.IsValid() || ip.Less(best)) {

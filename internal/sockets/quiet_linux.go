@@ -18,34 +18,39 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// Waking threads is most of what an idle node costs. Each ordinary system call and each timer of Go wakes the runtime's
-// monitor, which then looks around several times. The calls of this file never block, so the runtime is not told of them.
+// This file lowers the CPU use of an idle node, most of which goes into waking threads. Every
+// ordinary system call and every Go timer wakes the runtime's monitor thread (sysmon), which then
+// polls several times before it sleeps again. So this file uses raw system calls, which the runtime
+// does not notice. That is safe because they never block.
 
-// unwatched says that the monitor may be asleep although a goroutine runs.
+// unwatched is true while the monitor thread may be asleep although a goroutine runs.
 var unwatched atomic.Bool
 
-// Rouse wakes the monitor, and must precede work that may take long. The monitor preempts goroutines, and polls
-// the sockets while all threads are busy. Without Rouse it sleeps until the next timer of the process.
+// Rouse wakes the runtime's monitor thread. Call it before work that may take long, because the
+// monitor preempts goroutines and polls the sockets while all threads are busy. Without Rouse it
+// sleeps until the next timer of the process.
 func Rouse() {
 	if unwatched.Load() && unwatched.Swap(false) {
 		syscall.Syscall(syscall.SYS_GETPID, 0, 0, 0)
 	}
 }
 
-// UDP reads and writes as its UDPConn does, and lets the monitor sleep.
+// UDP is a net.UDPConn whose reads and writes do not wake the monitor thread.
 type UDP struct {
 	*net.UDPConn
-	raw     syscall.RawConn
-	is4     bool
-	zoned   bool // the last sender was link-local. Package net reads the next packet, because it knows the names of zones.
-	reading bool // the last recvfrom has not found the socket empty
+	raw syscall.RawConn
+	is4 bool
+	// zoned is true if the last sender was link-local. Package net then reads the next packet,
+	// because it knows the names of zones.
+	zoned   bool
+	reading bool // the last recvfrom found a packet
 	in, out call
 	writing sync.Mutex // guards out
 }
 
-// call is a recvfrom or a sendto.
+// call holds the arguments and results of a recvfrom or sendto.
 type call struct {
-	try   func(fd uintptr) (done bool) // kept, because it allocates
+	try   func(fd uintptr) (done bool) // stored, because making a method value allocates
 	buf   []byte
 	addr  syscall.RawSockaddrInet6 // or a RawSockaddrInet4, which is shorter
 	size  uint32                   // of addr
@@ -55,7 +60,7 @@ type call struct {
 
 func (c *call) addr4() *[4]byte { return &(*syscall.RawSockaddrInet4)(unsafe.Pointer(&c.addr)).Addr }
 
-// NewUDP returns the UDP for conn. Only one goroutine may read from it.
+// NewUDP wraps conn. Only one goroutine may read from the result.
 func NewUDP(conn *net.UDPConn) *UDP {
 	u := &UDP{UDPConn: conn, is4: len(conn.LocalAddr().(*net.UDPAddr).IP) == net.IPv4len}
 	u.raw, _ = conn.SyscallConn() // fails only for a nil conn
@@ -70,7 +75,7 @@ func (u *UDP) recvfrom(fd uintptr) (done bool) {
 		uintptr(unsafe.Pointer(&c.addr)), uintptr(unsafe.Pointer(&c.size)))
 	done = c.errno != syscall.EAGAIN
 	if done && u.reading {
-		Rouse() // a flood may follow
+		Rouse() // two packets in a row: more may follow
 	} else if done {
 		unwatched.Store(true)
 	}
@@ -89,7 +94,7 @@ func (u *UDP) sendto(fd uintptr) (done bool) {
 func (u *UDP) ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, err error) {
 	c := &u.in
 	c.buf = b
-	if u.zoned || u.raw.Read(c.try) != nil { // package net has the usual error
+	if u.zoned || u.raw.Read(c.try) != nil { // after a failure, package net supplies the error
 		n, from, err = u.UDPConn.ReadFromUDPAddrPort(b)
 		u.zoned = from.Addr().Zone() != ""
 		return n, from, err
@@ -111,7 +116,8 @@ func (u *UDP) ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, err err
 	return int(c.n), netip.AddrPortFrom(addr, bits.ReverseBytes16(c.addr.Port)), nil
 }
 
-// WriteToUDPAddrPort sends a packet. It leaves zones, a full buffer and all errors to package net.
+// WriteToUDPAddrPort sends a packet. It falls back to package net for an address with a zone, a
+// full socket buffer, and any error.
 func (u *UDP) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (n int, err error) {
 	addr := to.Addr()
 	bothIPv6 := !u.is4 && addr.Is6()
@@ -134,20 +140,22 @@ func (u *UDP) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (n int, err error)
 	return u.UDPConn.WriteToUDPAddrPort(b, to)
 }
 
-// timerFile is a timerfd. It wakes one thread, as a packet does. A timer of Go wakes three, and a further one when it is
-// moved. But busy threads notice a timer of Go sooner, so the read deadline of the file serves unless the node rests.
+// timerFile is a wait.Timer based on a timerfd, which wakes only one thread when it fires. A Go
+// timer wakes three, and one more when it is reset. But busy threads notice a Go timer sooner. So
+// only an idle node uses the timerfd, and a busy one uses the read deadline of the file.
 type timerFile struct {
 	file  *os.File
 	raw   syscall.RawConn
 	armed bool // the timerfd may be set
 
-	// The functions are kept, because they allocate.
-	spec [2]syscall.Timespec // the period, and the time that is left
+	// The fields set and read are made once, because making a closure allocates.
+	spec [2]syscall.Timespec // for timerfd_settime: the period, and the time that is left
 	set  func(fd uintptr)
 	read func(fd uintptr) (done bool)
 }
 
-// NewTimer returns a timer that ends with ctx, or nil if the system gives none. It does not follow the clock of testing/synctest.
+// NewTimer returns a timer that ends with ctx, or nil if the system offers no timerfd. The timer
+// does not follow the clock of testing/synctest.
 func NewTimer(ctx context.Context) wait.Timer {
 	const monotonic = 1
 	fd, _, errno := syscall.Syscall(syscall.SYS_TIMERFD_CREATE, monotonic, syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
@@ -157,7 +165,8 @@ func NewTimer(ctx context.Context) wait.Timer {
 	t := &timerFile{file: os.NewFile(fd, "timer")}
 	_, _, errno = syscall.Syscall6(syscall.SYS_TIMERFD_SETTIME, fd, 0, uintptr(unsafe.Pointer(&t.spec)), 0, 0, 0)
 	context.AfterFunc(ctx, func() { t.file.Close() })
-	if errno != 0 || t.file.SetReadDeadline(time.Time{}) != nil { // a filter refuses the call, or Go cannot poll the file
+	// A system call filter may refuse timerfd_settime, or Go may be unable to poll the file.
+	if errno != 0 || t.file.SetReadDeadline(time.Time{}) != nil {
 		return nil
 	}
 	t.raw, _ = t.file.SyscallConn() // fails only for a nil file

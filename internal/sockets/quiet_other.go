@@ -9,7 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// UDP is ordinary on this system, and so are timers: see quiet_linux.go.
+// UDP is a plain net.UDPConn on this system. Only quiet_linux.go has sockets and timers that save
+// CPU time on an idle node.
 type UDP = net.UDPConn
 
 func NewUDP(conn *net.UDPConn) *UDP       { return conn }

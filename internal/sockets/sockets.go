@@ -1,5 +1,6 @@
-// Package sockets opens the UDP and TCP sockets of a NetTransport: for each bind
-// address both, all on one port. It also chooses where the streams of all transports come from.
+// Package sockets opens the sockets of a NetTransport: one UDP and one TCP socket for each bind
+// address, all on the same port. It also chooses the source address for the streams of all
+// transports, and classifies their errors.
 package sockets
 
 import (
@@ -10,23 +11,24 @@ import (
 )
 
 const (
-	// portAttempts is how often the system may choose a port, until one is free for
+	// portAttempts is how often Open lets the system choose a port, to find one that is free for
 	// both protocols on all addresses.
 	portAttempts = 10
 
-	// receiveBuffer is the size in bytes that UDP sockets ask the system for,
-	// so that a burst of packets is not lost before it is read. Some systems grant
-	// less, others refuse: then half of it is tried, and so on.
+	// receiveBuffer is the UDP receive buffer to request, in bytes, so that a burst of packets is
+	// not lost before it is read. Some systems grant less. If a system refuses, grow tries half the
+	// size, and so on.
 	receiveBuffer = 2 << 20
 
-	// sendBuffer holds several of the longest datagrams. macOS and FreeBSD refuse a datagram that is longer than
-	// the send buffer, which has 9,216 bytes by default.
+	// sendBuffer is the UDP send buffer to request, enough for several of the longest datagrams.
+	// macOS and FreeBSD refuse a datagram that is longer than the send buffer, which has 9,216
+	// bytes by default.
 	sendBuffer = 256 << 10
 )
 
 // Pair holds the two sockets of one bind address, which share a port.
 type Pair struct {
-	Addr netip.Addr // as configured; IPv4 never in IPv6 form
+	Addr netip.Addr // as configured, but never an IPv4-mapped IPv6 address
 	TCP  *net.TCPListener
 	UDP  *UDP
 
@@ -40,7 +42,7 @@ func (s Pair) Port() uint16 { return s.TCP.Addr().(*net.TCPAddr).AddrPort().Port
 // Close closes all sockets that are open.
 func Close(sockets []Pair) {
 	for _, s := range sockets {
-		s.TCP.Close() // accepts nil
+		s.TCP.Close() // safe on a nil listener
 		if s.UDP != nil {
 			s.UDP.Close()
 		}
@@ -112,16 +114,17 @@ func openOnce(addrs []netip.Addr, port uint16, listenUDP ListenUDP) ([]Pair, err
 	return sockets, nil
 }
 
-// buffered is a *net.UDPConn.
+// buffered is the part of *net.UDPConn that growBuffers needs.
 type buffered interface {
 	SetReadBuffer(bytes int) error
 	SetWriteBuffer(bytes int) error
 }
 
-// growBuffers leaves the send buffer of Linux alone, which limits no datagram and may have been tuned.
+// growBuffers enlarges the socket buffers. On Linux it leaves the send buffer alone, because there
+// it does not limit the size of a datagram and may have been tuned.
 func growBuffers(conn buffered, system string) error {
 	if system != "linux" {
-		grow(conn.SetWriteBuffer, sendBuffer) // gossip fits into the default buffer too
+		grow(conn.SetWriteBuffer, sendBuffer) // may fail: gossip fits the default buffer
 	}
 	return grow(conn.SetReadBuffer, receiveBuffer)
 }

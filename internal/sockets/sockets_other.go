@@ -9,7 +9,8 @@ import (
 
 func mark(syscall.RawConn, int) error { return nil }
 
-// Marked knows nothing, because only Linux is known to announce the segment size that a program sets.
+// Marked always returns known == false, because only Linux is known to announce the maximum segment
+// size that a program sets.
 func Marked(*net.TCPConn) (marked, known bool) { return false, false }
 
 // sharePorts does nothing, because only Linux has the option.

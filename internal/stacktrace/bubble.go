@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-// StopsVirtualClock reports whether a timeout of a wait for g would never come. That happens only in tests: the clock
-// of testing/synctest stands still while a goroutine waits for a mutex, and the caller may hold that mutex. There,
-// StopsVirtualClock lets g run until it blocks, or until done is closed.
+// StopsVirtualClock reports whether goroutine g is stuck at a mutex under testing/synctest. The
+// virtual clock then stands still, so a wait for g would never time out, and the caller may hold
+// that mutex. To find out, it lets g run until g blocks or done is closed. With the real clock it
+// returns false at once.
 func StopsVirtualClock(g Goroutine, done <-chan struct{}) bool {
 	if now := time.Now(); now != now.Round(0) {
 		return false // only the real clock has a monotonic reading
@@ -35,14 +36,18 @@ func StopsVirtualClock(g Goroutine, done <-chan struct{}) bool {
 }
 
 const (
-	// yieldsPerCheck is enough for most callbacks to end. A look at a goroutine costs the stack traces of all.
+	// yieldsPerCheck is how often to yield between two checks of a goroutine's state, enough for
+	// most callbacks to finish. A check is expensive, because it dumps the stacks of all
+	// goroutines.
 	yieldsPerCheck = 1000
 
-	// lockedChecks is how often a goroutine must be found at a mutex. Other goroutines hold a mutex only briefly.
+	// lockedChecks is how many checks must find the goroutine waiting for a mutex. One is not
+	// enough, because other goroutines may hold the mutex briefly.
 	lockedChecks = 3
 )
 
-// stateOf returns the state in the stack trace of g, such as "sleep (durable), synctest bubble 1", or "" if g has ended.
+// stateOf returns the state in the stack trace of g, such as "sleep (durable), synctest bubble 1",
+// or "" if g has ended.
 func stateOf(g Goroutine) string {
 	_, rest, _ := strings.Cut(stackTraces(true), fmt.Sprintf("\n%s%d [", header, g))
 	state, _, _ := strings.Cut(rest, "]")

@@ -1,11 +1,13 @@
-// Package stacktrace has all code of the library that reads stack traces. Released behaviour needs
-// it, because the API has no argument that says who calls. Add no further use.
-//
+// Package stacktrace contains all code of the library that reads stack traces. Some released
+// behaviour depends on who the caller is, and the API has no argument for that. Do not add further
+// uses.
 //   - Join, Leave and UpdateNode wait for their events, unless an event callback calls them. If Go
-//     changes the text of traces, such a call returns only after inbox.CallersPatience (10 s).
-//   - Members waits for a running callback, unless a delegate calls it. That reads no text.
+//     changes the text of traces, such a call returns only after inbox.CallbackTimeout (10 s).
+//   - Members waits for a running callback, unless a delegate calls it. This check does not depend
+//     on the text of traces.
 //   - Under synctest, Members does not wait for a callback that is stuck at a mutex, and a test
-//     cluster waits for the goroutines that are left. With another text, such tests hang or panic.
+//     cluster waits for leftover goroutines. If the text of traces changes, such tests hang or
+//     panic.
 package stacktrace
 
 import (
@@ -17,8 +19,8 @@ import (
 	"strings"
 )
 
-// Goroutine is the number of a goroutine in stack traces. No two goroutines of a process have the
-// same. 0 means that the runtime did not say, and callers must work then too.
+// Goroutine is a goroutine's number in stack traces, which is unique within a process. 0 means that
+// the number could not be read, and callers must handle that.
 type Goroutine uint64
 
 // Current returns the number of the calling goroutine. It takes some microseconds.
@@ -37,8 +39,8 @@ func CurrentAndStarter() (self, starter Goroutine) {
 	return idAfter(header, buf), starter
 }
 
-// What stands before the numbers in a stack trace. It begins with "goroutine 18 [running]:"
-// and ends with "created by main.serve in goroutine 7".
+// The texts that precede goroutine numbers in a stack trace. A trace begins with "goroutine 18
+// [running]:" and ends with "created by main.serve in goroutine 7".
 const (
 	header = "goroutine "
 	origin = " in goroutine "
@@ -56,12 +58,13 @@ func idAfter(prefix string, text []byte) Goroutine {
 
 var (
 	module      = path.Dir(path.Dir(reflect.TypeFor[Goroutine]().PkgPath()))
-	shellPrefix = module + "/internal/shell/" // begins the name of every function of the shell
+	shellPrefix = module + "/internal/shell/" // prefix of the function names in the shell packages
 )
 
-// CalledByShell reports whether the code that has called into the shell was itself called by the shell of any node:
-// it is a delegate, a transport, a logger or the body of a loop over events. It reads the call stack, which takes about a
-// microsecond, so that calls of the program need not record their goroutine.
+// CalledByShell reports whether the caller runs inside a callback from a node: a delegate, a
+// transport, a logger or the body of a loop over events. The call stack then has a function of
+// internal/shell that calls other code. Reading the stack takes about a microsecond, and spares the
+// node from recording the goroutine of each callback.
 func CalledByShell() bool {
 	stack := make([]uintptr, 32)
 	depth := runtime.Callers(2, stack)
@@ -71,7 +74,8 @@ func CalledByShell() bool {
 	}
 	outside := false
 	for _, pc := range stack[:depth] {
-		inShell := strings.HasPrefix(runtime.FuncForPC(pc-1).Name(), shellPrefix) // pc is a return address
+		// Subtract 1, because pc is a return address.
+		inShell := strings.HasPrefix(runtime.FuncForPC(pc-1).Name(), shellPrefix)
 		if inShell && outside {
 			return true
 		}

@@ -12,35 +12,35 @@ import (
 	"github.com/swimguard/memberlist/internal/rate"
 )
 
-// Slots is a fixed number of places, each for one stream. A slow stream loses its place when
-// another stream waits.
+// Slots is a semaphore for streams, with a limit per host. A slow stream is closed when another
+// stream needs its slot, so that slow or idle connections cannot lock members out.
 type Slots struct {
-	Most      int // in all
-	PerSource int // for the streams from one host; unknown hosts have no limit
-	Spare     int // beyond Most, one each for known hosts that have no place
+	Most      int // slots in total
+	PerSource int // slots for one host; streams from an unknown host have no such limit
+	Spare     int // extra slots beyond Most, only for known hosts that hold no slot yet
 
-	mu      sync.Mutex // leaf
+	mu      sync.Mutex // no other lock is taken under it
 	taken   []*Slot
 	waiting []*Slot
 }
 
-// Slot belongs to one stream.
+// Slot is one stream's share of the limit.
 type Slot struct {
 	source   netip.Addr
 	conn     net.Conn
-	received rate.Window   // bytes
-	given    chan struct{} // closed when a stream that waited has got the place
+	received rate.Window   // bytes received in the current window of slotWindow
+	given    chan struct{} // closed when a waiting stream gets the slot
 }
 
 const (
-	// slotWindow is how long a stream keeps its place for certain. After that it loses the
-	// place to one that waits, if the other end has sent less than minSlotBytes since.
+	// A stream keeps its slot for at least slotWindow. After that, a waiting stream can take the
+	// slot if the holder receives less than minSlotBytes per slotWindow.
 	slotWindow   = time.Second
 	minSlotBytes = 64 << 10
 )
 
-// slow reports whether less than minSlotBytes arrived in the last second that was counted, or
-// nothing has arrived for a second or longer.
+// slow reports whether less than minSlotBytes arrived in the last full window, or nothing has
+// arrived for a second or longer.
 func (t *Slot) slow(now time.Time) bool {
 	counted := now.Sub(t.received.Since)
 	trickles := counted >= slotWindow && t.received.Count < minSlotBytes
@@ -48,8 +48,8 @@ func (t *Slot) slow(now time.Time) bool {
 	return trickles || silent
 }
 
-// TryTake returns a place, or nil if there is none. In that case it closes a slow stream, so
-// that there is one soon.
+// TryTake returns a slot, or nil if none is free. In that case it closes a slow stream, if there is
+// one, so that a slot is free soon.
 func (p *Slots) TryTake(conn net.Conn, source netip.Addr) *Slot {
 	t := &Slot{source: source, conn: conn}
 	p.mu.Lock()
@@ -62,8 +62,7 @@ func (p *Slots) TryTake(conn net.Conn, source netip.Addr) *Slot {
 	return t
 }
 
-// Take waits for a place. It returns nil if there is none before the timeout, or before ctx
-// ends.
+// Take waits for a slot. It returns nil if the timeout passes or ctx ends first.
 func (p *Slots) Take(ctx context.Context, conn net.Conn, source netip.Addr, timeout time.Duration) *Slot {
 	t := &Slot{source: source, conn: conn, given: make(chan struct{})}
 	p.mu.Lock()
@@ -94,7 +93,7 @@ func (p *Slots) Take(ctx context.Context, conn net.Conn, source netip.Addr, time
 	}
 }
 
-// give makes t a taken place if there is room. The caller holds p.mu.
+// give marks t as taken if the limits allow it. The caller holds p.mu.
 func (p *Slots) give(t *Slot) bool {
 	most := p.Most
 	has := p.takenBy(t.source)
@@ -109,7 +108,7 @@ func (p *Slots) give(t *Slot) bool {
 	return true
 }
 
-// takenBy returns how many places a host has. The caller holds p.mu.
+// takenBy returns how many slots a host holds. The caller holds p.mu.
 func (p *Slots) takenBy(source netip.Addr) (n int) {
 	for _, t := range p.taken {
 		if t.source == source && source.IsValid() {
@@ -119,11 +118,11 @@ func (p *Slots) takenBy(source netip.Addr) (n int) {
 	return n
 }
 
-// closeSlow closes a slow stream whose place t could have.
+// closeSlow closes one slow stream whose slot t could then take.
 func (p *Slots) closeSlow(t *Slot) {
 	now := time.Now()
 	p.mu.Lock()
-	own := p.takenBy(t.source) >= p.PerSource // then t can only have a place of its own host
+	own := p.takenBy(t.source) >= p.PerSource // then t may only replace a stream of its host
 	i := slices.IndexFunc(p.taken, func(other *Slot) bool { return other.slow(now) && (!own || other.source == t.source) })
 	var slow net.Conn
 	if i >= 0 {
@@ -135,7 +134,7 @@ func (p *Slots) closeSlow(t *Slot) {
 	}
 }
 
-// Received counts bytes that arrived on the stream of a place.
+// Received records that n bytes have arrived on the stream that holds t.
 func (p *Slots) Received(t *Slot, n int) {
 	now := time.Now()
 	p.mu.Lock()
@@ -144,8 +143,8 @@ func (p *Slots) Received(t *Slot, n int) {
 	t.received.Count += n
 }
 
-// Leave gives back a place, or ends the wait for one. The next place goes to the host with the
-// fewest streams here, so that a host with many delays no other.
+// Leave releases a slot, or ends the wait for one. The next slot goes to the host with the fewest
+// active and waiting streams, so that a host with many streams does not delay the others.
 func (p *Slots) Leave(t *Slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -169,15 +168,15 @@ func (p *Slots) Leave(t *Slot) {
 	})
 }
 
-// Len returns how many places are taken.
+// Len returns how many slots are taken.
 func (p *Slots) Len() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.taken)
 }
 
-// HostOf returns the address by which limits count a host: its IPv4 address, or the /64 of its
-// IPv6 address, because a host may use any address in that.
+// HostOf returns the key that identifies a host in per-host limits: its IPv4 address, or the /64
+// prefix of its IPv6 address, because a host may use any address in its /64.
 func HostOf(a netip.Addr) netip.Addr {
 	a = a.Unmap()
 	if a.Is6() {

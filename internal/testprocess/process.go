@@ -1,4 +1,5 @@
-// Package testprocess tells package memberlisttest what runs in the process of a member.
+// Package testprocess lets package memberlisttest find the nodes that run in a member's simulated
+// process.
 package testprocess
 
 import (
@@ -10,8 +11,9 @@ import (
 // DropInLinked says that the program contains one of the drop-in modules.
 var DropInLinked atomic.Bool
 
-// Process holds the nodes that run on one transport of package memberlisttest, which embeds it.
-// So a test cluster can end a node that the service hides, or whose constructor has not returned.
+// Process lists the nodes that use one memberlisttest transport, which embeds it. With the list, a
+// test cluster can shut down a node that the service under test does not expose, or whose
+// constructor has not returned yet.
 type Process struct {
 	mu    sync.Mutex
 	nodes []Node
@@ -23,7 +25,7 @@ type Node interface{ Shutdown() error }
 // process is not exported, so that embedding a Process adds nothing to a public type.
 func (p *Process) process() *Process { return p }
 
-// RunsOn adds node to the Process of a transport, if that has one.
+// RunsOn registers node with transport, if the transport embeds a Process.
 func RunsOn(transport any, node Node) {
 	if t, ok := transport.(interface{ process() *Process }); ok {
 		p := t.process()
@@ -35,7 +37,7 @@ func RunsOn(transport any, node Node) {
 	}
 }
 
-// ShutDown shuts the nodes of p down, the upper layers first.
+// ShutDown shuts down the nodes of p, the newest first, so a Serf stops before its Memberlist.
 func ShutDown(p *Process) {
 	p.mu.Lock()
 	nodes := p.nodes

@@ -1,19 +1,18 @@
 package transmit
 
-// Entry is one message in a Queue, with whatever Value its owner keeps about it.
-// The zero value is not queued.
+// Entry is one message in a Queue. Value is for the owner's data. The zero value is not queued.
 type Entry[T any] struct {
 	Value     T
 	id        uint64 // greater for newer entries; 0 when the entry is not queued
 	size      int32  // bytes of the message
 	transmits int32  // how often it has been transmitted
 
-	// Next chains the entries that Next and Choose return. An owner may use it for
-	// entries that are not queued. While the entry is queued it belongs to the heap.
+	// Next chains the entries that Queue.Next and Queue.Choose return. While the entry is queued,
+	// the heap uses it for the next sibling. Otherwise the owner may use it.
 	Next *Entry[T]
 
-	// The other links of the pairing heap: the first child, and the parent (for a
-	// first child) or the sibling before. The top of a heap has no prev.
+	// The other links of the pairing heap. child is the first child. prev is the previous sibling,
+	// or the parent for a first child, or nil for the top of a heap.
 	child, prev *Entry[T]
 }
 
@@ -47,7 +46,7 @@ func (e *Entry[T]) appendTo(dst []*Entry[T]) []*Entry[T] {
 	return dst
 }
 
-// meld makes one heap of two. Either may be nil. Their tops must have no siblings.
+// meld merges two heaps. Either may be nil. Their tops must have no siblings.
 func meld[T any](a, b *Entry[T]) *Entry[T] {
 	if a == nil {
 		return b

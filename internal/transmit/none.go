@@ -1,6 +1,7 @@
 package transmit
 
-// NoBroadcasts marks a Delegate of this module that embeds it: its GetBroadcasts need not be called.
+// NoBroadcasts can be embedded in a Delegate of this module to say that it never broadcasts, so
+// that GetBroadcasts need not be called.
 type NoBroadcasts struct{}
 
 func (NoBroadcasts) noBroadcasts() {}

@@ -37,7 +37,7 @@ type Queue[T any] struct {
 	n      int           // entries queued
 	lastID uint64        // of the newest entry; never reset
 	spare  [][]bucket[T] // emptied storage of past tiers, at most maxSpareTiers
-	owed   bool          // the next empty datagram is for an oversize message
+	owed   bool          // the next empty datagram is reserved for an oversize message
 }
 
 // Bounds on the storage of empty tiers that is kept for reuse. Messages move from
@@ -59,8 +59,8 @@ type bucket[T any] struct {
 	top  *Entry[T] // the newest
 }
 
-// Add queues e as the newest entry, with a message of size bytes that counts as
-// transmitted the given number of times. An entry that is queued already moves.
+// Add queues e as the newest entry, for a message of size bytes that is treated as already sent
+// transmits times. If e is queued already, it is moved.
 func (q *Queue[T]) Add(e *Entry[T], size, transmits int) {
 	if e.id != 0 {
 		q.unlink(e)
@@ -72,16 +72,15 @@ func (q *Queue[T]) Add(e *Entry[T], size, transmits int) {
 	q.link(e)
 }
 
-// Next chooses the messages for a datagram with room for room bytes, like Choose,
-// and the caller has the same duty.
+// Next chooses the messages for a datagram with room bytes free, like Choose. The caller must pass
+// each entry to Sent.
 //
-// empty says that the datagram has no message yet. Then Next may choose one oversize
-// message, which is longer than the room, and nothing else: used is then greater than
-// room. Otherwise a message longer than any datagram would stay queued for ever. Every
-// second empty datagram is for an oversize message, and so is each one for which there is
-// no other message. If oversize messages had to wait for an empty queue, a cluster with
-// steady updates would never send them. If they always came first, they would delay all
-// other updates.
+// empty says that the datagram has no message yet. Next may then return a single oversize message,
+// one that is longer than room, so used exceeds room. Otherwise a message longer than any datagram
+// would stay queued for ever. Oversize messages get every second empty datagram, and every empty
+// one for which there is no other message. If they had to wait for an empty queue, a cluster with
+// steady updates would never send them. If they always came first, they would delay all other
+// updates.
 func (q *Queue[T]) Next(overhead, room int, empty bool) (first *Entry[T], used int) {
 	if empty && q.owed {
 		first, used = q.chooseOversize(overhead, room)
@@ -98,11 +97,10 @@ func (q *Queue[T]) Next(overhead, room int, empty bool) (first *Entry[T], used i
 	return first, used
 }
 
-// Choose takes the messages for a datagram out of the order. The datagram has room
-// for room bytes, and each message costs overhead bytes more than its length.
-// Choose takes the first message in order that fits, then the next, until none fits.
-// It returns the entries chained by Next in that order, their number n, and the bytes
-// used. The caller must pass each entry to Sent. Until then it may call only Choose and Next.
+// Choose picks the messages for a datagram with room bytes free. Each message costs its length plus
+// overhead. Choose repeatedly takes the first message in queue order that still fits. It returns
+// the entries chained by Entry.Next, their number n, and the bytes used. The entries are unlinked
+// from the queue until the caller passes each to Sent. Until then it may call only Choose and Next.
 func (q *Queue[T]) Choose(overhead, room int) (first *Entry[T], n, used int) {
 	last := &first
 	for i := 0; i < len(q.tiers) && room-used-overhead > 0; {
@@ -130,8 +128,8 @@ func (q *Queue[T]) Choose(overhead, room int) (first *Entry[T], n, used int) {
 	return first, n, used
 }
 
-// chooseOversize takes the first message out of the order that is too long for
-// Choose. The caller must pass it to Sent. The result is nil if there is none.
+// chooseOversize unlinks and returns the first message that is too long for Choose, or nil. The
+// caller must pass it to Sent.
 func (q *Queue[T]) chooseOversize(overhead, room int) (e *Entry[T], used int) {
 	for i := range q.tiers {
 		t := &q.tiers[i]
@@ -201,7 +199,8 @@ func (q *Queue[T]) RemoveSent(transmits int) []*Entry[T] {
 	return removed
 }
 
-// Move makes e, which must be queued, the newest entry of another queue. It does nothing if that is q.
+// Move makes e, which must be queued, the newest entry of another queue. It does nothing if that is
+// q.
 func (q *Queue[T]) Move(e *Entry[T], to *Queue[T]) {
 	if to != q {
 		q.Remove(e)
@@ -209,7 +208,7 @@ func (q *Queue[T]) Move(e *Entry[T], to *Queue[T]) {
 	}
 }
 
-// link puts e into the order.
+// link inserts e into its tier and bucket.
 func (q *Queue[T]) link(e *Entry[T]) {
 	i, ok := q.findTier(e.transmits)
 	if !ok {
@@ -230,7 +229,7 @@ func (q *Queue[T]) link(e *Entry[T]) {
 	}
 }
 
-// unlink takes e out of the order.
+// unlink removes e from its tier and bucket, but leaves its id and q.n unchanged.
 func (q *Queue[T]) unlink(e *Entry[T]) {
 	i, _ := q.findTier(e.transmits)
 	t := &q.tiers[i]
@@ -265,7 +264,7 @@ func (q *Queue[T]) removeTier(i int) {
 // have at most size bytes, or -1.
 func (t *tier[T]) longest(n, size int) int {
 	if n > 0 && t.buckets[n-1].size <= size {
-		return n - 1 // the usual case: there is room for every message
+		return n - 1 // the common case: there is room for every message
 	}
 	return sort.Search(n, func(i int) bool { return t.buckets[i].size > size }) - 1
 }
@@ -289,8 +288,7 @@ func (q *Queue[T]) Len() int { return q.n }
 // Newest returns the ID of the entry that was added last, queued or not, and 0 if none was.
 func (q *Queue[T]) Newest() uint64 { return q.lastID }
 
-// LeastSent returns how often the first entries in order have been transmitted, -1
-// when the queue is empty.
+// LeastSent returns the lowest transmission count of any queued entry, or -1 if the queue is empty.
 func (q *Queue[T]) LeastSent() int {
 	if len(q.tiers) == 0 {
 		return -1
@@ -298,8 +296,8 @@ func (q *Queue[T]) LeastSent() int {
 	return int(q.tiers[0].transmits)
 }
 
-// Raise sets how often e, which must be queued, counts as transmitted. It never lowers
-// the number.
+// Raise increases the transmission count of e, which must be queued, to transmits. It never lowers
+// the count.
 func (q *Queue[T]) Raise(e *Entry[T], transmits int) {
 	if int(e.transmits) >= transmits {
 		return

@@ -12,22 +12,24 @@ import (
 
 const (
 	byteOrderMark = "\ufeff"
-	markLittle    = "\xff\xfe" // the mark in UTF-16
+	markLittle    = "\xff\xfe" // the byte order mark in UTF-16, little-endian
 	markBig       = "\xfe\xff"
-	endOfFile     = "\x1a" // the command copy of Windows appends it
+	endOfFile     = "\x1a" // Ctrl-Z, which the Windows command copy appends
 )
 
-// lineEnds also removes the byte order marks of files that were appended to each other.
+// lineEnds converts all line ends to \n. It also removes byte order marks, which concatenated files
+// have in the middle.
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n", byteOrderMark, "")
 
-// Decode returns UTF-8 or UTF-16 as UTF-8, without byte order marks, and with \n for every line end.
-// Bytes of other encodings stay as they are, because they do no harm in a comment.
+// Decode converts UTF-8 or UTF-16 to UTF-8, without byte order marks, and with \n for every line
+// end. Bytes of other encodings stay as they are, because they do no harm in a comment.
 func Decode(data []byte) (string, error) {
 	text, err := UTF8(data)
 	return lineEnds.Replace(strings.TrimSuffix(text, endOfFile)), err
 }
 
-// UTF8 is [Decode] for a file in which \r may be data. It changes only the encoding, and removes only the first mark.
+// UTF8 is like [Decode], for a file in which \r may be data. It only converts the encoding and
+// removes a leading byte order mark.
 func UTF8(data []byte) (string, error) {
 	text := string(data)
 	if order := utf16Order(data); order != nil {
@@ -46,8 +48,9 @@ func UTF8(data []byte) (string, error) {
 	return strings.TrimPrefix(text, byteOrderMark), nil
 }
 
-// utf16Order returns nil unless data is in UTF-16. Without a mark, the zeros tell: settings are mostly ASCII,
-// and each such character has one zero byte, always on the same side.
+// utf16Order returns the byte order of data, or nil if data is not UTF-16. Without a byte order
+// mark it looks at the zero bytes: settings are mostly ASCII, and in UTF-16 each ASCII character
+// has one zero byte, always on the same side.
 func utf16Order(data []byte) binary.ByteOrder {
 	var zeros [2]int
 	for i, b := range data {
@@ -55,14 +58,14 @@ func utf16Order(data []byte) binary.ByteOrder {
 			zeros[i%2]++
 		}
 	}
-	half := len(data) / 4 // of the characters
+	half := len(data) / 4 // half of the number of UTF-16 characters
 	switch {
 	case bytes.HasPrefix(data, []byte(markLittle)):
 		return binary.LittleEndian
 	case bytes.HasPrefix(data, []byte(markBig)):
 		return binary.BigEndian
 	case bytes.IndexByte(data[:min(len(data), 8)], 0) < 0: // UTF-16 may have been appended to UTF-8
-	case zeros[0] > half && zeros[1] > half: // UTF-32, or what a loss of power has left
+	case zeros[0] > half && zeros[1] > half: // UTF-32, or zeros left by a power cut
 	case zeros[1] > half:
 		return binary.LittleEndian
 	case zeros[0] > half:
@@ -71,10 +74,11 @@ func utf16Order(data []byte) binary.ByteOrder {
 	return nil
 }
 
-// isRandom reports whether data looks like the output of /dev/urandom, which may begin with a mark by chance.
+// isRandom reports whether data looks like random bytes instead of text. Random bytes may begin
+// with a byte order mark by chance.
 func isRandom(data []byte) bool {
 	zeros := bytes.Count(data, []byte{0})
-	tinyUTF16 := len(data) == 2 && utf16Order(data) != nil // such as an empty file with its mark
+	tinyUTF16 := len(data) == 2 && utf16Order(data) != nil // such as a byte order mark alone
 	if zeros > len(data)/4 || tinyUTF16 {
 		return false
 	}

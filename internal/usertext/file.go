@@ -1,6 +1,6 @@
-// Package usertext reads the text that users give in files, variables and flags, however their editor or shell has
-// written it. docs/formats.md has the rules and the limits. No error quotes more than one character of a value,
-// because the value may be a secret.
+// Package usertext reads the text that users give in files, variables and flags, however their
+// editor or shell has written it. docs/formats.md has the rules and the limits. No error quotes
+// more than one character of a value, because the value may be a secret.
 package usertext
 
 import (
@@ -23,7 +23,8 @@ const (
 	pipePoll      = 10 * time.Millisecond
 )
 
-// ReadFile returns the text of a file or a pipe, as [Decode] does. Its errors name path, unless that [LooksLikeKey].
+// ReadFile returns the text of a file or a pipe, converted by [Decode]. Its errors include path,
+// unless [LooksLikeKey] is true for it.
 func ReadFile(path string) (string, error) {
 	data, err := ReadBytes(path)
 	if err != nil {
@@ -36,8 +37,8 @@ func ReadFile(path string) (string, error) {
 	return text, nil
 }
 
-// ReadSecret returns the [Secret] in a file. Bytes that are no text are the secret as a whole, without the white space around them.
-// A file without a secret gives "" and no error.
+// ReadSecret returns the [Secret] in a file. If the file is binary, the secret is its whole content
+// without surrounding white space. A file without a secret gives "" and no error.
 func ReadSecret(path string) (string, error) {
 	data, err := ReadBytes(path)
 	if err != nil {
@@ -51,7 +52,7 @@ func ReadSecret(path string) (string, error) {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	if utf16Order(data) == nil {
-		text = whole // the line ends within a secret count
+		text = whole // keep the original line ends, which are part of the secret
 	}
 	return Secret(strings.TrimSuffix(text, endOfFile)), nil
 }

@@ -7,5 +7,6 @@ import (
 	"syscall"
 )
 
-// open does not wait for ever at a named pipe without a writer, as os.Open does.
+// open opens a file without blocking. os.Open would wait for ever on a named pipe that has no
+// writer.
 func open(path string) (*os.File, error) { return os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) }

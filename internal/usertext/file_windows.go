@@ -13,8 +13,8 @@ const (
 	sharingPoll      = 10 * time.Millisecond
 )
 
-// open waits while another program has the file for itself, as one does that is just giving the file its name.
-// Windows has no call that waits for this.
+// open opens a file, and retries while another program has it open exclusively, for example to
+// rename it. Windows has no call that waits for this.
 func open(path string) (*os.File, error) {
 	for start := time.Now(); ; time.Sleep(sharingPoll) {
 		f, err := os.Open(path)

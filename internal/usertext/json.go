@@ -15,13 +15,13 @@ import (
 
 // Limits of a JSON text.
 const (
-	MaxDepth  = 16     // lists and objects within each other
-	MaxValues = 10_000 // of all kinds together
+	MaxDepth  = 16     // nesting of lists and objects
+	MaxValues = 10_000 // values of all kinds together
 )
 
-// JSON returns the value in text, which may have comments, and a comma behind the last entry of a list or an object.
-// The types are those of json.Unmarshal, but a number is a json.Number, which keeps its digits. A key with two different
-// values is an error. Errors begin with the line.
+// JSON parses text, which may have comments and trailing commas. The types are those of
+// json.Unmarshal, but a number is a json.Number, which keeps its digits. A key with two different
+// values is an error. Errors begin with the line number.
 func JSON(text string) (any, error) {
 	data := plainJSON(text)
 	fail := func(offset int64, err error) (any, error) {
@@ -35,7 +35,8 @@ func JSON(text string) (any, error) {
 	d := decoder{Decoder: json.NewDecoder(bytes.NewReader(data))}
 	d.UseNumber()
 	value, err := d.value(0)
-	// Only Unmarshal knows the place of a wrong character, and sees text behind the value.
+	// Check the syntax with Unmarshal too, because only it reports the offset of a wrong character,
+	// and notices text after the value.
 	if syntax, ok := backport.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); ok && !d.refused {
 		at := wrongCharacter(data, syntax)
 		return fail(at, explain(syntax, data[at:]))
@@ -45,8 +46,9 @@ func JSON(text string) (any, error) {
 	return value, nil
 }
 
-// wrongCharacter returns where the first wrong character of data begins. Up to Go 1.26 the error's offset is behind
-// the first wrong byte. Since Go 1.27 it is behind the whole character or escape sequence, which may end on a later line.
+// wrongCharacter returns the offset of the first wrong character in data. Up to Go 1.26, err.Offset
+// points just after the first wrong byte. Since Go 1.27 it points after the whole character or
+// escape sequence, which may end on a later line.
 func wrongCharacter(data []byte, err *json.SyntaxError) int64 {
 	end := err.Offset
 	if endsEarly(data) {
@@ -65,7 +67,8 @@ func endsEarly(data []byte) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// beginsValue reports whether the first value of data is right as far as it goes.
+// beginsValue reports whether the first value in data has no syntax error so far. It may be
+// incomplete.
 func beginsValue(data []byte) bool {
 	err := json.NewDecoder(bytes.NewReader(data)).Decode(new(json.RawMessage))
 	_, wrong := backport.AsType[*json.SyntaxError](err)
@@ -95,10 +98,11 @@ func explain(err error, rest []byte) error {
 	return err
 }
 
-// plainJSON returns text with spaces in the place of comments, last commas and unusual white space. Lines keep their numbers.
+// plainJSON returns text with comments, trailing commas and unusual white space replaced by spaces.
+// Line numbers do not change.
 func plainJSON(text string) []byte {
 	data := make([]byte, 0, len(text))
-	last, beforeLast := -1, -1 // where the latest two pieces begin that are not blank
+	last, beforeLast := -1, -1 // offsets in data of the last two pieces that are not blank
 	for text != "" {
 		piece, blank := nextPiece(text)
 		text = text[len(piece):]
@@ -118,7 +122,8 @@ func plainJSON(text string) []byte {
 	return bytes.TrimRight(data, " \n")
 }
 
-// nextPiece returns the string, the comment or else the character with which text begins.
+// nextPiece returns the first piece of text: a string, a comment or a single character. blank is
+// true for comments and white space.
 func nextPiece(text string) (piece string, blank bool) {
 	switch {
 	case text[0] == '#', strings.HasPrefix(text, "//"):
@@ -147,7 +152,7 @@ func nextPiece(text string) (piece string, blank bool) {
 type decoder struct {
 	*json.Decoder
 	values  int
-	refused bool // the error is not one of syntax
+	refused bool // the error came from refuse, not from the syntax
 }
 
 func (d *decoder) refuse(format string, args ...any) (any, error) {

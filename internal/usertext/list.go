@@ -8,8 +8,8 @@ import (
 // Item is an entry of a list.
 type Item struct {
 	Text string
-	Line int    // from 1
-	Tail string // the line from the item on, with the item's quotes
+	Line int    // line number, counted from 1
+	Tail string // the rest of the line, starting with the item and its quotes
 }
 
 // List returns the texts of [Items].
@@ -20,8 +20,9 @@ func List(text string) (list []string) {
 	return list
 }
 
-// Items splits a list at line ends, spaces, commas and semicolons, except in an item with quotes around it. A comment begins
-// with # before a word, with // and a space, or with a semicolon at the start of a line. The brackets of a JSON list and the dashes of a YAML list are skipped.
+// Items splits a list at line ends, spaces, commas and semicolons, except within a quoted item. A
+// comment begins with # at the start of a word, with // and a space, or with a semicolon at the
+// start of a line. The brackets of a JSON list and the dashes of a YAML list are skipped.
 func Items(text string) (items []Item) {
 	for i, line := range strings.Split(lineEnds.Replace(text), "\n") {
 		line = strings.TrimPrefix(Trim(line), "- ")
@@ -47,7 +48,8 @@ func Items(text string) (items []Item) {
 
 func isSeparator(r rune) bool { return isBlank(r) || r == ',' || r == ';' }
 
-// cutItem returns the item with which line begins. The item is empty for "" and for the bracket that ends a list.
+// cutItem returns the item with which line begins. The item is empty for "" and for the bracket
+// that ends a list.
 func cutItem(line string) (item, rest string) {
 	if inner, rest, ok := cutQuoted(line); ok {
 		next, _ := utf8.DecodeRuneInString(rest)
@@ -65,13 +67,15 @@ func cutItem(line string) (item, rest string) {
 	return line, rest
 }
 
-// beginsWithAddress reports whether the bracket at the start of line belongs to an address such as [::1] or [10.0.0.1]:7946.
+// beginsWithAddress reports whether the bracket at the start of line belongs to an address such as
+// [::1] or [10.0.0.1]:7946.
 func beginsWithAddress(line string) bool {
 	inner, rest, _ := strings.Cut(line[1:], "]")
 	return (strings.Count(inner, ":") >= 2 || strings.HasPrefix(rest, ":")) && !strings.ContainsAny(inner, `["',; `)
 }
 
-// CutComments removes every # and the rest of its line, also within a word. It is for lists whose items never have a #.
+// CutComments removes every # and the rest of its line, also within a word. It is for lists whose
+// items never have a #.
 func CutComments(text string) string {
 	lines := strings.Split(text, "\n")
 	for i := range lines {

@@ -9,8 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// UTF8Reader is [UTF8] for a file that is too large to keep in memory. The beginning of the file tells the encoding, and
-// a file that begins with no text stays as it is. converted reports whether text differs from r.
+// UTF8Reader is like [UTF8], for a file that is too large to keep in memory. It detects the
+// encoding from the beginning of the file, and leaves a binary file unchanged. converted reports
+// whether text differs from r.
 func UTF8Reader(r io.Reader) (text io.Reader, converted bool) {
 	in := bufio.NewReader(r)
 	head, _ := in.Peek(in.Size()) // a later Read meets the error again

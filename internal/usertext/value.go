@@ -6,21 +6,23 @@ import (
 	"unicode/utf8"
 )
 
-// closing has the quote that ends each opening quote. Word processors write the curly ones.
+// closing maps each opening quote to its closing quote. Word processors write the curly ones.
 var closing = map[rune]rune{'"': '"', '\'': '\'', '“': '”', '‘': '’'}
 
-// isBlank reports whether r is white space, or an invisible character that comes along with copied text.
+// isBlank reports whether r is white space, or an invisible character that comes along with copied
+// text.
 func isBlank(r rune) bool {
 	return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b'
 }
 
-// Trim returns text without the white space and the byte order marks around it. That includes the mark of UTF-16,
-// because a shell drops only the zeros from $(cat FILE).
+// Trim removes white space and byte order marks around text. That includes the UTF-16 mark, which
+// survives $(cat FILE) because the shell drops only the zero bytes.
 func Trim(text string) string {
 	return strings.TrimFunc(strings.TrimPrefix(strings.TrimPrefix(text, markLittle), markBig), isBlank)
 }
 
-// Value is [Trim], and also removes one pair of quotes around the whole text. What is between the quotes stays as it is.
+// Value is [Trim], and also removes one pair of quotes around the whole text. What is between the
+// quotes stays as it is.
 func Value(text string) string {
 	text = Trim(text)
 	if inner, rest, ok := cutQuoted(text); ok && rest == "" {
@@ -29,7 +31,8 @@ func Value(text string) string {
 	return text
 }
 
-// cutQuoted returns the text between the quotes with which text begins, and the text behind them.
+// cutQuoted splits text that begins with a quote into the part between the quotes and the part
+// after them.
 func cutQuoted(text string) (inner, rest string, ok bool) {
 	first, size := utf8.DecodeRuneInString(text)
 	if last, isQuote := closing[first]; isQuote {
@@ -38,7 +41,7 @@ func cutQuoted(text string) (inner, rest string, ok bool) {
 	return "", "", false
 }
 
-// Lines returns the lines of text that are not blank, each as [Trim] does.
+// Lines returns the non-blank lines of text, each trimmed by [Trim].
 func Lines(text string) (lines []string) {
 	for line := range strings.SplitSeq(lineEnds.Replace(text), "\n") {
 		line = Trim(line)
@@ -49,7 +52,8 @@ func Lines(text string) (lines []string) {
 	return lines
 }
 
-// Secret returns the [Value] of the one line that is no comment. Several such lines are the secret as a whole.
+// Secret returns the [Value] of the only line of text that is not a comment. If there are several
+// such lines, the whole text is the secret.
 func Secret(text string) string {
 	all := Lines(text)
 	var lines []string

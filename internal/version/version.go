@@ -9,7 +9,8 @@ import (
 
 const module = "github.com/swimguard/memberlist"
 
-// stamp is set with the linker's -X by the builds of packages and images, whose source may come without git's data.
+// stamp is set with the linker flag -X when packages and images are built, because their source may
+// lack the git metadata.
 var stamp string
 
 // String returns the version, such as v0.2.0.
@@ -18,7 +19,7 @@ var String = sync.OnceValue(func() string {
 	return cmp.Or(stamp, recorded(info), "(unknown version)")
 })
 
-// recorded returns the version that the go command has noted for this module, or "". info may be nil.
+// recorded returns this module's version from the build info, or "". info may be nil.
 func recorded(info *debug.BuildInfo) string {
 	if info == nil {
 		return ""

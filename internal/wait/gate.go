@@ -1,5 +1,6 @@
-// Package wait has the ways in which goroutines of this module wait: for other goroutines (Gate),
-// for an entry of a queue (Progress), and for time (Sleep, Backoff, Timer). Queue holds what waits for a goroutine.
+// Package wait has the primitives with which goroutines of this module wait: for other goroutines
+// (Gate), for an entry of a queue (Progress), and for time (Sleep, Backoff, Timer). Queue and
+// Latest hold items until a goroutine takes them.
 package wait
 
 import (
@@ -7,16 +8,17 @@ import (
 	"sync/atomic"
 )
 
-// Gate counts the goroutines inside it and, once closed, lets no further one in.
-// Every callback and every message passes one, so Enter and Leave take no lock.
-// The zero value is open and empty.
+// Gate is like a sync.WaitGroup that can be closed: it counts the goroutines that have entered, and
+// refuses new ones after Close. Every callback and every message passes a Gate, so Enter and Leave
+// normally take no lock. The zero value is open and empty.
 type Gate struct {
 	state atomic.Int64  // goroutines inside, minus gateClosed once the gate is closed
 	mu    sync.Mutex    // guards empty; no other lock is taken under it
 	empty chan struct{} // made by Empty; closed when the last goroutine leaves the closed gate
 }
 
-// gateClosed is more than the goroutines that can ever be inside.
+// gateClosed is larger than any possible number of goroutines, so a closed gate has a negative
+// state.
 const gateClosed = 1 << 32
 
 // Enter reports whether the gate is open. If so the caller must call Leave later.

@@ -6,10 +6,10 @@ import (
 	"sync"
 )
 
-// Latest passes values to one reader, and never blocks the writer. A value replaces the one with the same key that has
-// not been taken yet, so a slow reader costs one value for each key.
+// Latest passes values to one reader without ever blocking the writer. A new value replaces an
+// unread one with the same key, so a slow reader holds at most one value per key in memory.
 type Latest[V any] struct {
-	mu     sync.Mutex // leaf
+	mu     sync.Mutex // no other lock is taken under it
 	values map[string]V
 	ready  chan struct{}
 }
@@ -31,10 +31,11 @@ func (l *Latest[V]) Put(key string, value V) {
 	}
 }
 
-// Ready has an element after each Put. Take may have got that value already.
+// Ready returns a channel that is signalled after each Put. Take may still return nothing, if an
+// earlier Take has already got the value.
 func (l *Latest[V]) Ready() <-chan struct{} { return l.ready }
 
-// Take removes the values, and returns them in no order.
+// Take removes all values, and returns them in no particular order.
 func (l *Latest[V]) Take() []V {
 	l.mu.Lock()
 	values := l.values

@@ -9,56 +9,52 @@ import (
 	"time"
 )
 
-// Progress numbers the entries of a queue that one goroutine handles in order, so
-// that other goroutines can wait until a given entry is done. The zero value
-// belongs to an empty queue.
+// Progress numbers the entries of a queue that one goroutine handles in order, so that other
+// goroutines can wait until a given entry is done. The zero value represents an empty queue.
 //
-// Events and user messages each have a queue and a goroutine, so that a slow
-// callback of one kind does not delay the other. But both come from the same
-// packets, and programs rely on their order: Serf reports a member as failed
-// instead of left when NotifyLeave overtakes the message in which the member says
-// that it leaves, and ignores that message when it overtakes NotifyJoin. So a user
-// message waits for the events that were queued before it, and NotifyLeave for
-// the user messages that were queued before it. Each waits only for older entries,
-// so the two queues never wait for each other.
+// Events and user messages each have a queue and a goroutine, so that a slow callback of one kind
+// does not delay the other. But both come from the same packets, and programs rely on their order.
+// For example, Serf reports a member as failed instead of left if NotifyLeave overtakes the
+// member's leave message, and ignores that message if it overtakes NotifyJoin. So a user message
+// waits for the events that were queued before it, and NotifyLeave waits for the user messages that
+// were queued before it. Each waits only for older entries, so the two queues cannot deadlock.
 //
-// Every message and every event is counted here, and waiting is rare, so counting
-// takes no lock.
+// Every message and every event is counted here, and waiting is rare, so counting takes no lock.
 type Progress struct {
 	pushed  atomic.Uint64 // entries queued so far
 	done    atomic.Uint64 // all entries up to this number are done
-	waiting atomic.Int64  // len(waiters), or one more while waiter decides
+	waiting atomic.Int64  // len(waiters), plus one while the method waiter runs
 
 	mu      sync.Mutex // guards what follows; no other lock is taken under it
-	late    uint64     // done+1 when AwaitBriefly gave up
+	late    uint64     // the entry that was running when AwaitBriefly last timed out
 	stopped bool
 	waiters []waiter // by ascending number
 }
 
-// waiter waits until done reaches its number.
+// waiter is a goroutine that waits until the entry with this number is done.
 type waiter struct {
 	number uint64
 	done   chan struct{}
 }
 
-// MaxDelay is how long one callback may delay the other queue. It is far above the time of a
-// callback that does not block, and far below the seconds in which members are detected as failed.
+// MaxDelay is how long one callback may delay the other queue. It is far longer than a non-blocking
+// callback takes, and far shorter than the seconds that failure detection takes.
 const MaxDelay = 100 * time.Millisecond
 
-// Push counts n more entries.
+// Push records that n more entries were queued.
 func (p *Progress) Push(n int) { p.pushed.Add(uint64(n)) }
 
 // Last returns the number of the newest entry.
 func (p *Progress) Last() uint64 { return p.pushed.Load() }
 
-// IsDone reports whether the entry with that number has ended.
+// IsDone reports whether the entry with that number is done.
 func (p *Progress) IsDone(number uint64) bool { return p.done.Load() >= number }
 
-// Finish ends the oldest entry that is not done.
+// Finish marks the oldest unfinished entry as done.
 func (p *Progress) Finish() { p.FinishTo(p.done.Load() + 1) }
 
-// FinishTo ends all entries up to a number. A goroutine that begins to wait at the same
-// time is either in waiters already or reads the new value of done.
+// FinishTo marks all entries up to number as done. No wake-up is lost: a goroutine that starts to
+// wait concurrently is either counted in p.waiting already, or reads the new p.done.
 func (p *Progress) FinishTo(number uint64) {
 	p.done.Store(number)
 	if p.waiting.Load() == 0 {
@@ -85,9 +81,9 @@ func (p *Progress) Stop() {
 	p.waiting.Store(0)
 }
 
-// Await waits until the entry with this number is done. It returns false if ctx ends
-// first, or if no entry ends for as long as patience, which means that one callback
-// takes longer. With a patience of 0 it waits for any callback.
+// Await waits until the entry with this number is done. It returns false if ctx ends first, or if
+// no entry finishes for a whole timeout, which means that a callback is stuck. A timeout of 0 means
+// no limit.
 func (p *Progress) Await(ctx context.Context, number uint64, timeout time.Duration) bool {
 	done := p.waiter(number, false)
 	if done == nil {
@@ -104,7 +100,7 @@ func (p *Progress) Await(ctx context.Context, number uint64, timeout time.Durati
 		case <-done:
 			return true
 		case <-ctx.Done():
-			return false // Finish removes the waiter when its turn comes
+			return false // FinishTo removes the waiter later
 		case <-expired:
 			if p.done.Load() == before {
 				return false
@@ -113,8 +109,8 @@ func (p *Progress) Await(ctx context.Context, number uint64, timeout time.Durati
 	}
 }
 
-// AwaitBriefly waits until the entry with this number is done, but at most MaxDelay. If it has
-// waited that long for a callback, later calls do not wait for the same callback.
+// AwaitBriefly waits until the entry with this number is done, but at most MaxDelay. After a
+// timeout, later calls return at once while the same callback is still running.
 func (p *Progress) AwaitBriefly(number uint64) {
 	done := p.waiter(number, true)
 	if done == nil {
@@ -135,13 +131,13 @@ func (p *Progress) AwaitBriefly(number uint64) {
 // is nothing to wait for.
 func (p *Progress) waiter(number uint64, brief bool) <-chan struct{} {
 	if p.done.Load() >= number {
-		return nil // the usual case
+		return nil // the common case
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.waiting.Store(int64(len(p.waiters) + 1)) // before done is read, see FinishTo
+	p.waiting.Store(int64(len(p.waiters) + 1)) // must precede the read of done, for FinishTo
 	done := p.done.Load()
-	gaveUpBefore := brief && p.late == done+1 // on the callback that still runs
+	gaveUpBefore := brief && p.late == done+1 // the same callback is still running
 	if p.stopped || done >= number || gaveUpBefore {
 		p.waiting.Store(int64(len(p.waiters)))
 		return nil

@@ -1,13 +1,13 @@
 package wait
 
-// Queue holds items that wait, oldest first. Its owner bounds it and guards it. The zero value is empty.
-// A Queue reuses its memory, so a steady flow allocates nothing.
+// Queue is a FIFO queue. It has no size limit and no lock; the caller provides both. It reuses its
+// memory, so a steady flow allocates nothing. The zero value is empty.
 type Queue[T any] struct {
-	items []T // items[head:] wait
+	items []T // the queued items are items[head:]
 	head  int
 }
 
-// Len returns how many items wait.
+// Len returns the number of queued items.
 func (q *Queue[T]) Len() int { return len(q.items) - q.head }
 
 // First returns the oldest item, which must exist. The pointer is valid until the queue changes.
@@ -16,7 +16,8 @@ func (q *Queue[T]) First() *T { return &q.items[q.head] }
 // Push adds an item.
 func (q *Queue[T]) Push(item T) {
 	if len(q.items) == cap(q.items) && q.head > 0 && q.head >= q.Len() {
-		// Otherwise the slice would grow until the queue is empty.
+		// Move the items to the front, or the slice would keep growing while the queue is never
+		// empty.
 		kept := copy(q.items, q.items[q.head:])
 		clear(q.items[kept:])
 		q.items, q.head = q.items[:kept], 0

@@ -14,26 +14,28 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// Backoff is the pause after a failed accept or read. It doubles from 5 ms to 1 s, so that a lasting
-// error, such as too many open files, does not keep a processor busy.
+// Backoff is the delay after a failed accept or read. It doubles from 5 ms up to 1 s, so that a
+// persistent error, such as too many open files, does not keep a CPU busy.
 type Backoff struct{ delay time.Duration }
 
-// Wait pauses after a failure. It returns false if ctx has ended.
+// Wait sleeps after a failure. It returns false if ctx has ended.
 func (b *Backoff) Wait(ctx context.Context) bool {
 	b.delay = min(max(2*b.delay, 5*time.Millisecond), time.Second)
 	return Sleep(ctx, b.delay)
 }
 
-// Reset makes the next pause the shortest one. Call it after a success.
+// Reset returns to the shortest delay. Call it after a success.
 func (b *Backoff) Reset() { b.delay = 0 }
 
-// Timer wakes one goroutine again and again. Calls of Set and Stop must not overlap.
+// Timer is a reusable timer for which one goroutine waits. Calls of Set and Stop must not overlap.
 type Timer interface {
-	// Set replaces the time. rests says that the timer fires seldom, so that cheap wake-ups matter more than prompt ones.
+	// Set makes the timer fire after d, replacing any earlier setting. If rests is true, the node
+	// is idle, so a cheap wake-up matters more than a punctual one.
 	Set(d time.Duration, rests bool)
 	Stop()
 
-	// Wait returns false if the Timer has ended. Otherwise it is no longer set.
+	// Wait blocks until the timer fires, which also unsets it. It returns false if the Timer has
+	// ended.
 	Wait() bool
 }
 
@@ -53,8 +55,10 @@ func (t goTimer) Stop() { t.timer.Stop() }
 
 func (t goTimer) Set(d time.Duration, rests bool) {
 	if rests && t.timer.Stop() {
-		// Go moves a timer in its heap only when the earlier of its two times has come, and wakes two threads for that.
-		t.timer.Reset(time.Nanosecond) // not 0: see timer_go125.go
+		// After a plain Reset, the Go runtime moves the timer in its heap only when the earlier of
+		// the old and new times has come, and wakes two threads to do so. Make that happen now,
+		// while the process is awake.
+		t.timer.Reset(time.Nanosecond) // not 0, which can deadlock in Go 1.25 (timer_go125.go)
 	}
 	t.timer.Reset(d)
 }

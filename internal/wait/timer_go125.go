@@ -4,11 +4,12 @@ package wait
 
 import "time"
 
-// go125Timer never resets its time.Timer to a time that has come. Under testing/synctest, the runtime of Go 1.25 can
-// deadlock in such a Reset while a goroutine waits for the timer (go.dev/issue/76052). The tests of users would hang.
+// go125Timer works around go.dev/issue/76052 by never resetting its time.Timer to zero or less.
+// Under testing/synctest, Go 1.25 can deadlock in such a Reset while a goroutine waits for the
+// timer, so users' tests would hang.
 type go125Timer struct {
 	goTimer
-	due chan struct{} // holds a value if the Timer was set to a time that had come
+	due chan struct{} // holds a value after a Set with d <= 0
 }
 
 func forThisGo(t goTimer) Timer { return go125Timer{t, make(chan struct{}, 1)} }

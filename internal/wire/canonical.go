@@ -2,21 +2,22 @@ package wire
 
 import "encoding/binary"
 
-// Members send a struct in the form that Append writes. For the messages that make up
-// nearly all traffic, Decode therefore tries this form first, which takes a quarter of
-// the time. If the message differs from this form anywhere, decoder reads it instead.
+// Members encode a struct exactly as Append does: this is the canonical form. For the messages that
+// make up nearly all traffic, Decode first tries a fast path for that form, which takes a quarter
+// of the time. If the message differs anywhere, Decode falls back to the general decoder.
 
-// cursor reads a struct in the form that Append writes. At the first difference it sets
-// lost; the values that it returns afterwards mean nothing.
+// cursor reads a struct in the canonical form. At the first mismatch it sets lost, and all later
+// results are meaningless.
 //
-// A cursor is passed by value so that it stays in registers: through a pointer, decoding
-// an Alive takes three times as long.
+// A cursor is passed by value so that it stays in registers: through a pointer, decoding an Alive
+// takes three times as long.
 type cursor struct {
 	b    []byte // not yet read
 	lost bool
 }
 
-// key skips the encoded header or key k, behind which there must be more.
+// key skips k, an encoded map header or key. It sets lost unless the input begins with k and
+// continues after it.
 func (c cursor) key(k string) cursor {
 	if len(c.b) <= len(k) || string(c.b[:len(k)]) != k {
 		return cursor{lost: true}
@@ -103,8 +104,8 @@ func (m *Ack) decodeCanonical(b []byte) (rest []byte, ok bool) {
 	return c.b, !c.lost
 }
 
-// canonicalSuspectOrDead reads the fields that suspect and dead have in common. c is behind the
-// header of the map.
+// canonicalSuspectOrDead reads the fields that Suspect and Dead have in common. c must be
+// positioned after the map header.
 func canonicalSuspectOrDead(c cursor) (incarnation uint32, node, from, rest []byte, ok bool) {
 	from, c = c.key("\xa4From").bytes()
 	incarnation, c = c.key("\xabIncarnation").uint32()

@@ -13,11 +13,10 @@ func PutChecksum(b []byte) {
 	binary.BigEndian.PutUint32(b[1:], crc32.ChecksumIEEE(b[ChecksumLen:]))
 }
 
-// CutChecksum verifies and removes the checksum in front of a packet. The payload, which
-// may be empty, borrows from b. A packet without a checksum is returned as it is, because
-// the checksum is optional. A packet that is too short for the checksum it begins with is
-// returned as it is too; no caller finds a valid message in it.
-// The error is a *ChecksumError.
+// CutChecksum verifies and removes the checksum in front of a packet. The payload borrows from b,
+// and may be empty. A packet without a checksum is returned unchanged, because the checksum is
+// optional. So is a packet that ends within its checksum, which then fails to decode. The error is
+// a *ChecksumError.
 func CutChecksum(b []byte) (payload []byte, err error) {
 	if len(b) < ChecksumLen || Type(b[0]) != TypeChecksum {
 		return b, nil

@@ -43,7 +43,8 @@ func AppendSnappy(dst, src []byte) []byte {
 	return endCompressed(appendSnappy(dst, src), start)
 }
 
-// compressedRoom is the room for the length of the compressed bytes: enough for 64 KiB.
+// compressedRoom is the number of bytes reserved for the msgpack length header of the compressed
+// data. It is enough for 64 KiB.
 const compressedRoom = 3
 
 // beginCompressed appends the header of a Compressed. The caller must append the
@@ -76,7 +77,8 @@ func endCompressed(dst []byte, start int) []byte {
 // the header of 13 bytes the compressed message has 24 bytes again.
 const TooShort = 24
 
-// MayShrink reports whether it is worth trying to compress msg. A ping repeats so little of itself that it needs long names for that.
+// MayShrink reports whether it is worth trying to compress msg. A ping has little repetition, so it
+// shrinks only if it contains long names.
 func MayShrink(msg []byte) bool {
 	return len(msg) > TooShort && (Type(msg[0]) != TypePing || len(msg) > 128)
 }

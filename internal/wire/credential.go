@@ -6,13 +6,15 @@ import (
 	"slices"
 )
 
-// A member with a key of its own shows it behind its six version bytes, where v0.7.0 passes it on in gossip:
+// A member with an identity key appends its credential to the six version bytes of its record,
+// where hashicorp/memberlist passes it on unchanged:
 //
-//	version bytes = six flags[1] [ key[32] started[4] [ signature[64] [ certificate[68] ] ] ]
+//	version bytes = versions[6] flags[1] [ key[32] started[4] [ signature[64] [ certificate[68] ] ] ]
 //	certificate   = until[4] signature[64]        until is in Unix seconds; an authority signs
 //	Dead.Sig      = key[32] started[4] signature[64]
 //
-// The flags say which parts follow. This file has the bytes that are signed, and no cryptography.
+// The flags say which parts follow. This file builds the bytes that are signed, but does no
+// cryptography.
 const (
 	FlagIdentity    = 2 // the member has a key, and answers Ping.Ask
 	flagKey         = 4
@@ -20,13 +22,14 @@ const (
 	flagCertificate = 16
 	flagsOfParts    = flagKey | flagSignature | flagCertificate
 
-	// signedFlags are the flags that the signature covers: 1 for encryption version 2, 32 for wires, and
-	// FlagShort. The flags of the parts are left out, because other nodes remove parts.
+	// signedFlags are the flags that the signature covers: 1 for encryption version 2,
+	// FlagIdentity, 32 for crash-detection connections, and FlagShort. It does not cover
+	// flagsOfParts, because other nodes may remove parts.
 	signedFlags = 1 | FlagIdentity | 32 | FlagShort
 
 	flagsAt        = 6
 	KeyLen         = 32
-	holderLen      = KeyLen + 4 // the key and the start
+	holderLen      = KeyLen + 4 // the key and the start time
 	SignatureLen   = 64
 	CertificateLen = 4 + SignatureLen
 
@@ -34,19 +37,20 @@ const (
 	MaxCredentialLen = 1 + holderLen + SignatureLen + CertificateLen
 )
 
-// Credential is what an alive record shows of its member's key. Each part may be nil if those after it are.
+// Credential is the identity data in a member's alive record. A part may be nil only if all later
+// parts are nil too.
 type Credential struct {
 	Key         []byte
-	Started     uint32 // when the member's process began, in Unix seconds; it travels with Key
-	Signature   []byte // of AliveStatement or LeaveStatement
+	Started     uint32 // start of the member's process, in Unix seconds; sent together with Key
+	Signature   []byte // signs AliveStatement or LeaveStatement
 	Certificate []byte
 }
 
 // HasIdentity reports whether the version bytes have FlagIdentity.
 func HasIdentity(vsn []byte) bool { return len(vsn) > flagsAt && vsn[flagsAt]&FlagIdentity != 0 }
 
-// CredentialOf returns the Credential in version bytes, and borrows from them. ok is false, and c is
-// zero, if the flags do not fit the length.
+// CredentialOf returns the Credential in version bytes, and borrows from them. ok is false, and c
+// is zero, if the flags do not fit the length.
 func CredentialOf(vsn []byte) (c Credential, ok bool) {
 	if len(vsn) <= flagsAt || vsn[flagsAt]&flagsOfParts == 0 {
 		return c, true
@@ -63,7 +67,8 @@ func CredentialOf(vsn []byte) (c Credential, ok bool) {
 	return c, false
 }
 
-// cutCredential splits b, which must end with a whole part.
+// cutCredential splits b into the parts of a Credential. The caller must have checked the length of
+// b.
 func cutCredential(b []byte) Credential {
 	c := Credential{Key: b[:KeyLen], Started: binary.BigEndian.Uint32(b[KeyLen:])}
 	b = b[holderLen:]
@@ -76,7 +81,8 @@ func cutCredential(b []byte) Credential {
 	return c
 }
 
-// Credential returns what d.Sig holds, and borrows from it. It is zero if Sig has a wrong length.
+// Credential returns the Credential in d.Sig, and borrows from it. The result is zero if Sig has a
+// wrong length.
 func (d *Dead) Credential() Credential {
 	if len(d.Sig) != holderLen+SignatureLen {
 		return Credential{}
@@ -84,7 +90,7 @@ func (d *Dead) Credential() Credential {
 	return cutCredential(d.Sig)
 }
 
-// LeaveSig returns c as the Sig of a Dead, or nil if c has no signature.
+// LeaveSig encodes c for Dead.Sig. It returns nil if c has no signature.
 func (c Credential) LeaveSig() []byte {
 	if c.Signature == nil {
 		return nil
@@ -92,7 +98,8 @@ func (c Credential) LeaveSig() []byte {
 	return append(binary.BigEndian.AppendUint32(slices.Clone(c.Key), c.Started), c.Signature...)
 }
 
-// Into returns new version bytes: those of vsn, which must have six at least, with FlagIdentity and c.
+// Into returns a copy of the version bytes vsn with FlagIdentity set and c as their credential. vsn
+// must have at least six bytes.
 func (c Credential) Into(vsn []byte) []byte {
 	into := make([]byte, flagsAt+1, flagsAt+1+holderLen+len(c.Signature)+len(c.Certificate))
 	copy(into, vsn)
@@ -109,7 +116,8 @@ func (c Credential) Into(vsn []byte) []byte {
 	return into
 }
 
-// WithoutSignature returns the version bytes with no more of their Credential than the key. They may be vsn itself.
+// WithoutSignature returns the version bytes without their signature and certificate, but with the
+// key. The result may be vsn itself.
 func WithoutSignature(vsn []byte) []byte {
 	if c, ok := CredentialOf(vsn); !ok || c.Signature != nil {
 		return Credential{Key: c.Key, Started: c.Started}.Into(vsn)
@@ -117,8 +125,8 @@ func WithoutSignature(vsn []byte) []byte {
 	return vsn
 }
 
-// ForNewMember returns the version bytes for a node that does not know the member. Without a certificate, the
-// signature would prove nothing to that node.
+// ForNewMember returns the version bytes to send to a node that does not know the member yet. It
+// drops a signature that has no certificate, because that node could learn nothing from it.
 func ForNewMember(vsn []byte) []byte {
 	if c, _ := CredentialOf(vsn); c.Signature != nil && c.Certificate == nil {
 		return WithoutSignature(vsn)
@@ -134,8 +142,8 @@ func (c Credential) Until() int64 {
 	return int64(binary.BigEndian.Uint32(c.Certificate))
 }
 
-// AliveStatement returns what a member signs about itself. a.Vsn must have FlagIdentity. The statement
-// includes the certificate in c, so that nobody can put an older one in its place.
+// AliveStatement returns the bytes that a member signs for its alive record. a.Vsn must have
+// FlagIdentity. The bytes include the certificate in c, so that nobody can substitute an older one.
 func AliveStatement(label []byte, a *Alive, c Credential) []byte {
 	addr, _ := netip.AddrFromSlice(a.Addr)
 	ip := addr.As16()

@@ -19,15 +19,17 @@ var (
 	compressedFields   = []string{"Algo", "Buf"}
 )
 
-// These types tell decodeStruct how to read a field where its own type does not.
+// These types select a special way for decodeStruct to read a field. An extension is a field that
+// hashicorp/memberlist does not have.
 type (
 	text            []byte // a string
-	extension       []byte // bytes that v0.7.0 does not know
-	extensionFlag   bool   // a boolean that v0.7.0 does not know
-	extensionNumber uint32 // a number that v0.7.0 does not know
+	extension       []byte // an extension with bytes
+	extensionFlag   bool   // an extension with a boolean
+	extensionNumber uint32 // an extension with a number
 )
 
-// decodeStruct reads a struct in any form. into has a pointer for each of the fields, in their order.
+// decodeStruct reads a struct in any form that decoder accepts. into has one pointer for each name
+// in fields, in the same order.
 func decodeStruct(b []byte, message string, fields []string, into ...any) (rest []byte, err error) {
 	d := decoder{b: b}
 	for d.next(fields) {

@@ -19,9 +19,9 @@ type decoder struct {
 	err  error  // ErrShort, or errMalformed with the reason in why
 	why  string
 	key  []byte // name of the field whose value comes next; may be empty if it is unknown
-	left uint32 // pairs or elements not yet begun
+	left uint32 // pairs or elements still to be read
 	form structForm
-	elem int // array form: elements begun
+	elem int // in the array form: the index of the next element
 }
 
 type structForm uint8
@@ -70,8 +70,9 @@ func (d *decoder) next(fields []string) bool {
 	return true
 }
 
-// skipExtension skips the value of a field that v0.7.0 does not know, if it is in an array, because v0.7.0 accepts
-// anything in that place.
+// skipExtension skips the value of an extension field if the struct is encoded as an array.
+// hashicorp/memberlist does not have the field and accepts any value at that position, so this
+// decoder must too.
 func (d *decoder) skipExtension() (skipped bool) {
 	if d.form == formArray {
 		d.key = nil
@@ -124,8 +125,8 @@ func (d *decoder) readKey(fields []string) {
 		d.fail("key is not a string")
 		return
 	}
-	// The key is an array of its bytes as integers, see intsAsBytes. A key longer than
-	// every field name is unknown, but it must be well-formed.
+	// The key is encoded as an array of integers, one for each byte, which the reference codec
+	// accepts. A key longer than every field name is unknown, but must still be well-formed.
 	if n == 0 {
 		d.fail("empty key")
 	}
@@ -322,7 +323,7 @@ func (d *decoder) skipValue(depth int) {
 	}
 }
 
-// skipExt skips the type and the n bytes of an extension.
+// skipExt skips the type and the n bytes of a msgpack ext value.
 func (d *decoder) skipExt(n uint64) {
 	const timestamp = 0xff // type -1, the only one whose length the reference codec checks
 	kind := d.readByte()

@@ -2,8 +2,8 @@ package wire
 
 import "unsafe"
 
-// A struct becomes a msgpack map. Its keys are in ascending byte order, as the reference
-// implementation sends them. Receivers accept any order.
+// A struct becomes a msgpack map. Its keys are in ascending byte order, as hashicorp/memberlist
+// sends them. Receivers accept any order.
 
 func (m Ping) Append(dst []byte) []byte {
 	fields := 2 + sourceFields(m.SourceAddr, m.SourcePort, m.SourceNode) + min(1, len(m.Want)) + min(1, len(m.Loss))
@@ -72,7 +72,7 @@ func (m Ack) Append(dst []byte) []byte {
 	return dst
 }
 
-// AppendBareAck is Ack.Append for the usual ack, which has only its number.
+// AppendBareAck is a faster Ack.Append for the common ack that has only a sequence number.
 func AppendBareAck(dst []byte, seq uint32) []byte {
 	return appendUint(append(dst, string(rune(TypeAck))+"\x82\xa7Payload\xc0\xa5SeqNo"...), seq)
 }
@@ -82,7 +82,7 @@ func (m Nack) Append(dst []byte) []byte {
 	return appendUint(append(dst, "\xa5SeqNo"...), m.SeqNo)
 }
 
-// endedHeader begins a map of four fields, of which the first is Ended: true.
+// endedHeader encodes the header of a map with four fields, and its first field, Ended: true.
 const endedHeader = "\x84\xa5Ended\xc3"
 
 func (m Suspect) Append(dst []byte) []byte {

@@ -48,18 +48,16 @@ func (e *MalformedError) Error() string {
 	return fmt.Sprintf("malformed %s: field %q: %s", e.Message, e.Field, e.Reason)
 }
 
-// Unwrap returns ErrMalformed.
 func (e *MalformedError) Unwrap() error { return ErrMalformed }
 
 // ChecksumError means that a packet was damaged on its way. It wraps ErrMalformed.
 type ChecksumError struct {
-	Computed  uint32 // of the payload as it arrived
-	Announced uint32 // by the sender
+	Computed  uint32 // checksum of the payload as it arrived
+	Announced uint32 // checksum that the sender wrote
 }
 
 func (e *ChecksumError) Error() string {
 	return fmt.Sprintf("invalid checksum: computed %08x, announced %08x", e.Computed, e.Announced)
 }
 
-// Unwrap returns ErrMalformed.
 func (e *ChecksumError) Unwrap() error { return ErrMalformed }

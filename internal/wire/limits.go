@@ -8,8 +8,8 @@ const (
 	MaxUserState    = 20 << 20 // bytes of user state in one push/pull
 	MaxUserMessage  = 20 << 20 // bytes of one user message on a stream
 
-	// MaxCiphertext bounds the bytes of one encrypted frame on a stream. The largest payload leaves 1 MiB for headers,
-	// tags and node states. hashicorp/memberlist refuses more than 20 MiB.
+	// MaxCiphertext bounds the bytes of one encrypted frame on a stream. The largest payload leaves
+	// 1 MiB for headers, tags and node states. hashicorp/memberlist refuses more than 20 MiB.
 	MaxCiphertext = MaxUserState + 1<<20
 )
 

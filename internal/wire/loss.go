@@ -2,7 +2,7 @@ package wire
 
 import "encoding/binary"
 
-// LossReport is the value of Ping.Loss. It says which share of the pings to Node have got no ack:
+// LossReport is the value of Ping.Loss. It reports the percentage of pings to Node that got no ack:
 //
 //	percent[1] length[2] node length[2] by
 //

@@ -8,13 +8,13 @@ import (
 	"sync"
 )
 
-// This is LZW as in GIF, least significant bit first. It writes and reads the same bytes
-// as Go's compress/lzw, which other members use. compress/lzw itself is too slow here: it
-// reads and writes single bytes through interfaces and clears a large table for each
-// message. BenchmarkLZW compares the two.
+// This is LZW as in GIF, least significant bit first. It writes and reads the same bytes as Go's
+// compress/lzw, which other members use. compress/lzw itself is too slow here: it reads and writes
+// single bytes through interfaces and clears a large table for each message. BenchmarkLZW compares
+// the two.
 //
-// A code has up to 12 bits and stands for a byte or for a phrase. A phrase is a byte or
-// an earlier phrase, plus the byte that followed it in the message.
+// A code has up to 12 bits and represents a byte or a phrase. A phrase is a byte or an earlier
+// phrase, plus the byte that followed it in the message.
 const (
 	lzwClear    = 256 // forget all phrases; the next code has lzwMinWidth bits
 	lzwEnd      = 257
@@ -36,7 +36,7 @@ type lzwEncoder struct {
 	table *lzwTable
 	mask  uint32 // the encoder uses table[:mask+1]
 	last  uint32 // code of the newest phrase
-	code  uint32 // stands for the bytes that have been read but not written
+	code  uint32 // code for the bytes that have been read but not written yet
 	begun bool   // code is valid
 }
 
@@ -61,8 +61,9 @@ func beginLZW(dst []byte, size int) lzwEncoder {
 // lzwPart is how many bytes are compressed between two calls of reserve.
 const lzwPart = 4 << 10
 
-// reserve makes room for the next part. If the output must grow, it grows for all bytes that are
-// left, at the ratio of those that are done. The steps of append would allocate five times as much.
+// reserve makes room in the output for the next part. If the output must grow, it grows once for
+// all remaining input, estimated from the compression ratio so far. Growing with append would
+// allocate five times as much.
 func (e *lzwEncoder) reserve(done, left int) {
 	out := e.w.out
 	worst := min(left, lzwPart) * lzwMaxWidth / 8
@@ -86,8 +87,8 @@ func (e *lzwEncoder) write(src []byte) {
 bytes:
 	for _, c := range src {
 		phrase := code<<8 | uint32(c)
-		// The multiplication does not involve code, because each round has to wait for
-		// the code of the round before.
+		// The hash does not multiply code, because code depends on the previous iteration and the
+		// CPU would have to wait for the product.
 		at := (code<<2 ^ uint32(c)*0x9e5) & mask
 		slot := table[at]
 		for ; slot != 0; slot = table[at] {
@@ -138,8 +139,8 @@ func (w *lzwWriter) put(code uint32) {
 	}
 }
 
-// count returns the code of the next phrase: the one after last. If that is the last code
-// there is, count writes a clear code instead and returns lzwEnd.
+// count allocates the code after last for a new phrase, and widens the codes if needed. When the
+// codes are used up, it writes a clear code instead and returns lzwEnd.
 func (w *lzwWriter) count(last uint32) uint32 {
 	last++
 	if last == 1<<w.width {
@@ -161,17 +162,18 @@ func (w *lzwWriter) end() []byte {
 	return w.out
 }
 
-// lzwStarts holds the place in the output where each code since the last clear code
-// began. The decoder needs no other table: phrase lzwFirst+i begins where code i began
-// and ends with the first byte of code i+1.
+// lzwStarts holds, for each code since the last clear code, the offset in the output where its
+// bytes begin. The decoder needs no other table: phrase lzwFirst+i begins where code i began and
+// ends with the first byte of code i+1.
 type lzwStarts [lzwMaxCode - lzwEnd + 1]uint32
 
 var lzwStartsPool = sync.Pool{New: func() any { return new(lzwStarts) }}
 
-// lzwShort is how many bytes the decoder moves at once.
+// lzwShort is the length up to which the decoder copies a phrase with one fixed-size move.
 const lzwShort = 16
 
-// decompressLZW decompresses src and appends at most limit bytes to dst. It may overwrite the rest of dst's capacity.
+// decompressLZW decompresses src and appends at most limit bytes to dst. It may overwrite the rest
+// of dst's capacity.
 func decompressLZW(dst, src []byte, limit int) ([]byte, error) {
 	starts := lzwStartsPool.Get().(*lzwStarts)
 	defer lzwStartsPool.Put(starts)
@@ -231,7 +233,9 @@ func decompressLZW(dst, src []byte, limit int) ([]byte, error) {
 			} else {
 				copy(out[at:], out[from:end])
 			}
-			out[len(out)-1] = out[end-1] // the last byte of the newest phrase is the first one written here
+			// Copy the last byte again: for the newest phrase it is the first byte that was just
+			// written.
+			out[len(out)-1] = out[end-1]
 		}
 		if n < len(starts) {
 			n++

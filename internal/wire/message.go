@@ -43,24 +43,37 @@ const (
 	TypeNack         Type = 11
 	TypeChecksum     Type = 12
 	TypeError        Type = 13
-	TypeWire         Type = 14 // on streams only, with the body of a Ping; v0.7.0 does not know it
-	TypeShortAlive   Type = 15 // in packets only, to members with FlagShort: see Alive.AppendShort and Offer
-	TypeChallenge    Type = 16 // in encryption version 2 only; in a packet with the body of a Ping, on a stream without one
-	TypeProof        Type = 17 // answers a challenge in a packet; its body is the seal.Header of that packet
-	TypeLayer        Type = 18 // framed like TypeUser, to members with flag 128; the first byte of the payload names a layer
-	TypeLabel        Type = 244
+	TypeWire         Type = 14 // crash-detection request: a Ping on a stream; an extension
+	// TypeShortAlive is a short record (Alive.AppendShort), an Offer or a Request. It is sent only
+	// in packets, and only to members with FlagShort.
+	TypeShortAlive Type = 15
+	// TypeChallenge asks for a proof that the other node's messages are not replays, in encryption
+	// version 2 only. In a packet its body is a Ping; on a stream it has no body.
+	TypeChallenge Type = 16
+	// TypeProof answers a challenge in a packet. Its body is the seal.Header of that packet.
+	TypeProof Type = 17
+	// TypeLayer is framed like TypeUser, and is sent only to members with swim.FlagChannel. The
+	// first byte of the payload says which layer it is for.
+	TypeLayer Type = 18
+	TypeLabel Type = 244
 )
 
-// LayerChannel begins a payload of TypeLayer that is for the channel. The other values are free, and receivers ignore them.
+// LayerChannel is the first byte of a TypeLayer payload for the node's Channel. Other values are
+// unassigned, and receivers ignore them.
 const LayerChannel = 0
 
-// CloseNotification is the byte that a member sends before it closes a stream of TypeWire. It is never
-// encrypted, because a forged one only makes a crash take the time of a suspicion.
+// CloseNotification is the byte that a member sends before it deliberately closes a crash-detection
+// connection. It is never encrypted, because a forged one can only slow the detection of a crash to
+// the normal suspicion timeout.
 const CloseNotification = 0
 
-// Names and texts are strings in the protocol, but []byte here. For them nil and empty
-// are the same. In the fields marked "may be nil" nil and empty are different values,
-// and a message keeps the difference when it is decoded and encoded again.
+// Names and texts are strings in the protocol, but []byte here. For them nil and empty are the
+// same. In the fields marked "may be nil" nil and empty are different values, and a message keeps
+// the difference when it is decoded and encoded again.
+//
+// An extension is a field or message that hashicorp/memberlist does not have. It ignores such
+// fields, and drops them when it passes a message on. Extension fields are omitted when they are
+// empty, zero or false.
 
 // Ping asks Node for an ack. Node sends the ack to the source address, or, without one,
 // to the address that the ping came from. An empty Node means every node that gets the
@@ -71,11 +84,13 @@ type Ping struct {
 	SourceAddr []byte // 4 or 16 bytes; omitted when empty
 	SourcePort uint16 // omitted when zero
 	SourceNode []byte // omitted when empty
-	Want       []byte // a probelog.Request, or for a wire what its opener sees of its end; omitted when empty; v0.7.0 does not know it
-	Ask        bool   // the sender wants Ack.Alive; omitted when false; v0.7.0 does not know it
-	Bare       bool   // the sender has no use for Ack.Payload; omitted and ignored like Ask
-	Loss       []byte // a LossReport; omitted and ignored like Want
-	Checksum   uint32 // of the sender's member list, under the key "V"; omitted when zero; ignored like Want
+	// Want is an extension: a probelog.Request or, when the ping opens a crash-detection
+	// connection, the result of swim.Opener.Request.
+	Want     []byte
+	Ask      bool   // extension: the sender wants Ack.Alive
+	Bare     bool   // extension: the sender has no use for Ack.Payload
+	Loss     []byte // extension: a LossReport
+	Checksum uint32 // extension, with the key "V": checksum of the sender's member list
 }
 
 // IndirectPing asks the receiver to ping Target for the sender.
@@ -94,26 +109,26 @@ type IndirectPing struct {
 type Ack struct {
 	SeqNo   uint32
 	Payload []byte // may be nil
-	Left    bool   // the sender has left the cluster; omitted when false; v0.7.0 does not know it
-	Unknown bool   // the sender has no member with the name in Ping.SourceNode; omitted and ignored like Left
-	Got     []byte // the answer to Ping.Want; omitted when empty
-	Alive   []byte // the answer to Ping.Ask: the body of the sender's Alive; omitted when empty
+	Left    bool   // extension: the sender has left the cluster
+	Unknown bool   // extension: the sender knows no member named Ping.SourceNode
+	Got     []byte // extension: the answer to Ping.Want
+	Alive   []byte // extension: the answer to Ping.Ask, the body of the sender's Alive
 
-	// Difference says how the sender's checksum differs from Ping.Checksum. Its key is "V". It is
-	// omitted when zero.
+	// Difference is an extension with the key "V". It says how the checksum of the sender's member
+	// list differs from Ping.Checksum.
 	Difference uint32
 }
 
 // Nack tells the sender of an IndirectPing that no ack arrived in time.
 type Nack struct{ SeqNo uint32 }
 
-// Suspect says that From believes Node to have failed.
+// Suspect says that From suspects Node of having failed.
 type Suspect struct {
 	Incarnation uint32
 	Node, From  []byte
 
-	// Ended says that From is a witness of a crash: a wire to Node or to a member near it has
-	// ended, and Node has not answered since. It is omitted when false. v0.7.0 passes the message on without it.
+	// Ended is an extension. It says that From is a witness of a crash: its crash-detection
+	// connection to Node, or to a member near Node, has broken, and Node has not answered since.
 	Ended bool
 }
 
@@ -121,9 +136,10 @@ type Suspect struct {
 type Dead struct {
 	Incarnation uint32
 	Node, From  []byte
-	Sig         []byte // read with Credential; omitted when empty; v0.7.0 passes the message on without it
+	Sig         []byte // extension: the signature of a leave; Credential decodes it
 
-	// Ended is that of Suspect. On a busy network the verdict replaces the accusation before that has reached all members.
+	// Ended means the same as Suspect.Ended. It is repeated here because, on a busy network, the
+	// dead message replaces the suspect message before that has reached all members.
 	Ended bool
 }
 
@@ -148,7 +164,7 @@ type NodeState struct {
 	Vsn         []byte
 }
 
-// Alive returns the record in the entry, whatever its State.
+// Alive converts the entry to an Alive, whatever its State.
 func (m *NodeState) Alive() Alive {
 	return Alive{Incarnation: m.Incarnation, Node: m.Name, Addr: m.Addr, Port: m.Port, Meta: m.Meta, Vsn: m.Vsn}
 }
@@ -160,14 +176,13 @@ type PushPullHeader struct {
 	UserStateLen int
 	Join         bool
 
-	// Cluster says which cluster the sender belongs to: see swim.ClusterIDs. It is omitted
-	// when empty. The reference implementation does not know it, and ignores it.
+	// Cluster is an extension: the encoded swim.ClusterIDs of the sender's cluster.
 	Cluster []byte
 
-	// Sync is an encoded Sync, or empty. It is omitted and ignored like Cluster.
+	// Sync is an extension: an encoded Sync, or empty.
 	Sync []byte
 
-	// Bare says that the sender has no use for the user state of the answer. It is omitted when false.
+	// Bare is an extension. It says that the sender does not need the user state in the answer.
 	Bare bool
 }
 

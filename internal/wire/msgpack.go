@@ -65,8 +65,8 @@ func appendUint(dst []byte, v uint32) []byte {
 	}
 }
 
-// appendInt encodes the signed fields. Like the reference codec it never uses the
-// unsigned forms, so positive numbers from 128 on take 16 bits or more.
+// appendInt encodes the signed fields. Like hashicorp/go-msgpack it never uses the unsigned forms,
+// so positive numbers from 128 on take 16 bits or more.
 func appendInt[T int | int64](dst []byte, n T) []byte {
 	v := int64(n)
 	switch {
@@ -91,8 +91,8 @@ func appendBytes(dst, v []byte) []byte {
 	return appendString(dst, v)
 }
 
-// appendString encodes a string. nil is the empty string. Like the reference codec it
-// uses only the oldest forms of msgpack strings: no str8, no bin.
+// appendString encodes a string. nil is the empty string. Like hashicorp/go-msgpack it uses only
+// the oldest forms of msgpack strings: no str8, no bin.
 func appendString(dst, v []byte) []byte {
 	return append(appendStringHeader(dst, len(v)), v...)
 }

@@ -5,8 +5,9 @@ import (
 	"math"
 )
 
-// Two more messages have the type byte of a short record, with a form of their own. An offer names records that its
-// sender has. A request answers it, and asks for some of them:
+// Offer and Request share the type byte of a short record, and differ from it in the form byte. An
+// offer lists member records that its sender has. The receiver answers with a request for those
+// that it wants:
 //
 //	0f  08  number[4]  length[1] sender  {incarnation[varint]  length[1] name}...
 //	0f  10  number[4]  wanted[varint]
@@ -14,24 +15,24 @@ const (
 	formOffer   = 8
 	formRequest = 16
 
-	// MaxOffered is the most records that an offer names: one for each bit of Request.Wanted.
+	// MaxOffered bounds the records in an Offer, because Request.Wanted has one bit for each.
 	MaxOffered = 64
 
 	// OfferHeaderLen is the length of an offer without the name of its sender and without records.
 	OfferHeaderLen = 7
 )
 
-// Offer names records that its sender has.
+// Offer lists member records that its sender has, by name and incarnation.
 type Offer struct {
 	Number  uint32 // random; the request repeats it
 	From    []byte // the name of the sender, 255 bytes at most
 	Records []byte // write it with AppendOffered, read it with CutOffered
 }
 
-// Request asks for records of the offer with that number.
+// Request asks for some records of the Offer with the same Number.
 type Request struct {
 	Number uint32
-	Wanted uint64 // bit 0 stands for the first record; not zero
+	Wanted uint64 // bit i selects record i of the offer; never zero
 }
 
 // IsOffer reports whether the body of a message of TypeShortAlive is an Offer.
@@ -55,7 +56,7 @@ func CutOffered(records []byte) (incarnation uint32, name, rest []byte, ok bool)
 	return uint32(number), name, rest, ok
 }
 
-// cutName reads a name behind its length byte.
+// cutName reads a name with a one-byte length prefix.
 func cutName(b []byte) (name, rest []byte, ok bool) {
 	if len(b) == 0 || len(b) <= int(b[0]) {
 		return nil, nil, false

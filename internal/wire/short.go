@@ -6,25 +6,30 @@ import (
 	"net"
 )
 
-// A short record says the same as an Alive, without the names of the fields and without the usual values:
+// A short record is a compact encoding of an Alive, which leaves out field names and default
+// values:
 //
 //	0f  form[1]  incarnation[varint]  length[1] name  address[4|16]  [port[2]]  [versions[6]  flags[1]]  metadata
 //
-// The metadata ends with the message, so a short record travels only in packets. The other bits of form are zero.
+// The metadata runs to the end of the message, so a short record can be sent only in packets. These
+// are the bits of form; all others are zero.
 const (
 	formIPv6     = 1 // the address has 16 bytes
-	formPort     = 2 // the port follows; otherwise it is defaultPort
-	formVersions = 4 // the version bytes follow; otherwise they are defaultVersions
+	formPort     = 2 // the port is present; otherwise it is defaultPort
+	formVersions = 4 // the version bytes are present; otherwise they are defaultVersions
 
-	defaultPort     = 7946
-	defaultVersions = "\x01\x05\x02\x00\x00\x00\x60" // the default protocol version, no Delegate versions, wires and FlagShort
+	defaultPort = 7946
+	// defaultVersions has the default protocol version, no Delegate versions, and the flags for
+	// crash-detection connections and FlagShort.
+	defaultVersions = "\x01\x05\x02\x00\x00\x00\x60"
 
 	// FlagShort in the seventh version byte says that the member reads short records.
 	FlagShort = 64
 )
 
-// AppendShort appends m as a short record. If m does not have exactly seven version bytes, for example because it has a
-// Credential, or if its name is longer than 255 bytes, AppendShort is Append.
+// AppendShort appends m as a short record. It falls back to Append if m does not fit that format:
+// if it does not have exactly seven version bytes (for example because of a Credential), its name
+// is longer than 255 bytes, or its address is invalid.
 func (m Alive) AppendShort(dst []byte) []byte {
 	isIP := len(m.Addr) == net.IPv4len || len(m.Addr) == net.IPv6len
 	if len(m.Vsn) != len(defaultVersions) || len(m.Node) > math.MaxUint8 || !isIP {
@@ -47,8 +52,8 @@ func (m Alive) AppendShort(dst []byte) []byte {
 	return append(dst, m.Meta...)
 }
 
-// DecodeShort is Decode for the body of a short record, which is all of b. Empty metadata is nil. The caller must not
-// modify m.Vsn.
+// DecodeShort is Decode for the body of a short record, which is all of b. Empty metadata is nil.
+// The caller must not modify m.Vsn.
 func (m *Alive) DecodeShort(b []byte) error {
 	if len(b) == 0 {
 		return ErrShort

@@ -29,7 +29,7 @@ const (
 // appendSnappy compresses src and appends the result to dst.
 func appendSnappy(dst, src []byte) []byte {
 	const hashBits = 11
-	// For each hash of four bytes: the last place in src with this hash, plus one.
+	// For each hash of four bytes: the last offset in src with this hash, plus one.
 	var last [1 << hashBits]uint32
 	dst = binary.AppendUvarint(dst, uint64(len(src)))
 	literal := 0 // src[literal:i] is not yet in dst

@@ -7,31 +7,34 @@ import (
 	"github.com/swimguard/memberlist/internal/sketch"
 )
 
-// Sync is one message of the conversation in which two nodes compare their tables: see core.Comparison. Or it
-// belongs to a core.Referral. It travels in PushPullHeader.Sync. Numbers are big endian:
+// Sync is one message of a delta sync, a push/pull in which two nodes exchange only the differences
+// between their member lists. It is also used for a referral, in which a busy seed lets another
+// member send the list. It is sent in PushPullHeader.Sync. Numbers are big-endian:
 //
-//	version[1] kind[1]                           the highest bit of kind is User
+//	version[1] kind[1]                           the highest bit of kind is Sync.User
 //	hello      members[4] view[8] ask[2] digest
 //	equal
 //	symbols    members[4] {sum[8] check[4] count[2]}...
 //	more       ask[2]
 //	give       rank[4]...
 //	last
-//	offer                                        in a join: the sender may be referred
-//	referral   members[4]                        the answer to that
+//	offer                                        in a join: the sender accepts a referral
+//	referral   members[4]                        the answer to an offer
 type Sync struct {
 	Kind SyncKind
 
-	// User says in a hello that user states are exchanged. In the answer it asks for the dialer's
-	// user state, of which the hello had only the Digest.
+	// User, in a hello, says that user states are to be exchanged. In the answer it asks for the
+	// dialer's user state, because the hello had only its Digest.
 	User bool
 
 	Members uint32        // how many members are alive or suspect at the sender
-	View    uint64        // the hash of these members: see core.Core.ViewHash
+	View    uint64        // the hash of these members, from core.Core.ViewHash
 	Ask     uint16        // how many symbols the dialer wants
-	Digest  []byte        // of the dialer's user state, or empty
-	Symbols sketch.Sketch // none: the tables are too different
-	Ranks   []uint32      // upper halves of the ranks of the members whose states the dialer wants, ascending
+	Digest  []byte        // hash of the dialer's user state, or empty
+	Symbols sketch.Sketch // empty if the member lists differ too much
+	// Ranks identifies the members whose states the dialer wants, by the upper 32 bits of their
+	// ranks (hashes of their names), in ascending order.
+	Ranks []uint32
 }
 
 // SyncKind says which message a Sync is. Zero means none.
@@ -49,7 +52,8 @@ const (
 )
 
 const (
-	// MaxSymbols is how many symbols or ranks one Sync can have, and MaxDigest the length of the longest Digest.
+	// MaxSymbols is how many symbols or ranks one Sync can have, and MaxDigest the length of the
+	// longest Digest.
 	MaxSymbols = 4096
 	MaxDigest  = 32
 
@@ -60,7 +64,7 @@ const (
 )
 
 var (
-	// ErrSync means that a Sync breaks the rules of the conversation.
+	// ErrSync means that a Sync is malformed or not allowed at this step of the exchange.
 	ErrSync = errors.New("a message of the comparison is malformed, out of turn, or asks for too much")
 
 	// ErrSyncVersion means that a Sync is empty, or of a version that this package does not know.

@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Reader and Writer offer this package's msgpack to the layers above, whose messages have
-// nested structs, lists, maps and floats.
+// Reader and Writer make this package's msgpack codec available to packages such as serf, whose
+// messages have nested structs, lists, maps and floats.
 
 // MaxElements bounds the elements of all lists and maps in one message, because an element of
 // one byte can take much more memory when it is decoded.
@@ -33,7 +33,7 @@ func (r *Reader) Finish(message string) (rest []byte, err error) { return r.d.fi
 func (r *Reader) Fields(names []string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		d := &r.d
-		// Keep the state of the struct around this one.
+		// Save the state of the enclosing struct.
 		left := d.left
 		form := d.form
 		elem := d.elem
@@ -80,7 +80,8 @@ func ReadList[T any](r *Reader, element func(*Reader) T) []T {
 	return list
 }
 
-// ReadMap reads a map with strings as keys. It keeps the pairs before an error, and never returns nil.
+// ReadMap reads a map with strings as keys. It keeps the pairs before an error, and never returns
+// nil.
 func ReadMap[T any](r *Reader, value func(*Reader) T) map[string]T {
 	m := map[string]T{}
 	if r.Nil() {
@@ -127,7 +128,7 @@ func (r *Reader) Int64() int64 {
 	return int64(v)
 }
 
-// Float also accepts an integer.
+// Float reads a float or an integer.
 func (r *Reader) Float() float64 {
 	start := r.d.b
 	switch r.d.readByte() {
@@ -140,7 +141,8 @@ func (r *Reader) Float() float64 {
 	return float64(r.Int64())
 }
 
-// Writer is a message so far. Each method appends one value, or the header of a map or list.
+// Writer is a message under construction. Each method appends one value, or the header of a map or
+// list.
 type Writer []byte
 
 func (w Writer) Nil() Writer           { return append(w, mpNil) }

@@ -8,10 +8,11 @@ import (
 	"os"
 )
 
-// MoveUnlessExists gives a file the name to, unless a file has that name, which is no error. The caller must remove from.
+// MoveUnlessExists moves a file to a new path. If that path exists, it does nothing and returns
+// nil. The old path may remain, and the caller must remove it.
 func MoveUnlessExists(from, to string) error {
 	if err := os.Link(from, to); err == nil || errors.Is(err, fs.ErrExist) {
 		return nil
 	}
-	return os.Rename(from, to) // the file system has no links
+	return os.Rename(from, to) // the file system has no hard links
 }

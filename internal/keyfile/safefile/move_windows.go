@@ -7,9 +7,11 @@ import (
 	"syscall"
 )
 
-// MoveUnlessExists gives a file the name to, unless a file has that name, which is no error. The caller must remove from.
+// MoveUnlessExists moves a file to a new path. If that path exists, it does nothing and returns
+// nil. The old path may remain, and the caller must remove it.
 //
-// It makes no link, because removing one name of a file can conflict with a reader of the other.
+// It uses no hard link, because on Windows removing one name of a file can conflict with a reader
+// of the other.
 func MoveUnlessExists(from, to string) error {
 	source, errFrom := syscall.UTF16PtrFromString(from)
 	target, errTo := syscall.UTF16PtrFromString(to)

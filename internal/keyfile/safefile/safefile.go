@@ -15,23 +15,25 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// MaxSnapshot bounds the bytes of a snapshot that is read. It has room for 262,144 members of 256 bytes.
+// MaxSnapshot bounds the size of a snapshot that is read, in bytes. It is enough for 262,144
+// members of 256 bytes each.
 const MaxSnapshot = 64 << 20
 
-// temporarySuffix follows the name of a file in the names of its temporary files.
+// temporarySuffix is appended to a file's name to name its temporary files.
 const temporarySuffix = ".compact"
 
-// leftoverAge is the age at which a temporary file counts as the leftover of a crash.
+// leftoverAge is the age after which a temporary file is assumed to be left over from a crash.
 const leftoverAge = time.Minute
 
-// Replace writes a file so that it has either its old or its new text, whenever the process or the host stops.
-// A file that is mounted by itself, or whose folder is read-only, cannot be replaced. Replace overwrites such a file.
-// The temporary file of a process that has crashed stays until a Replace finds it leftoverAge old.
+// Replace writes a file atomically: after a crash or a power cut, it has its old or its new text.
+// Replace falls back to overwriting in place if the file is a mount point, or its folder is
+// read-only. It also removes temporary files that are older than leftoverAge.
 func Replace(path string, text []byte, mode os.FileMode) error {
 	return ReplaceFrom(path, bytes.NewReader(text), mode)
 }
 
-// ReplaceFrom is Replace for a text that stands at its beginning. Only overwriting takes the whole text into memory.
+// ReplaceFrom is like Replace, but reads the content from text, which must be positioned at its
+// start. It holds the whole content in memory only if it has to overwrite the file.
 func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
@@ -62,12 +64,12 @@ func ReplaceFrom(path string, text io.ReadSeeker, mode os.FileMode) error {
 	return nil
 }
 
-// removeLeftovers removes the temporary files with a random name that crashes have left beside path,
-// because they may hold former keys. A recent one may belong to a running writer, and stays.
+// removeLeftovers removes the temporary files with a random name that crashes have left beside
+// path, because they may hold former keys. A recent one may belong to a running writer, and stays.
 func removeLeftovers(path string) {
 	dir := filepath.Dir(path)
 	prefix := filepath.Base(path) + temporarySuffix + "."
-	entries, _ := os.ReadDir(dir) // path is replaced, whether or not this works
+	entries, _ := os.ReadDir(dir) // ignore the error: path has been replaced already
 	for _, entry := range entries {
 		suffix, isTemporary := strings.CutPrefix(entry.Name(), prefix)
 		if !isTemporary || !isRandomText(suffix) {
@@ -84,8 +86,8 @@ func isRandomText(s string) bool {
 	return len(s) >= 26 && strings.Trim(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
 
-// createBeside makes the temporary file that is to replace path. Members that share a key file
-// write it at the same time, so a writer that finds the usual name taken uses a random one.
+// createBeside creates the temporary file that will replace path. Members that share a key file
+// write it concurrently, so if the default temporary name is taken, it uses a random one.
 func createBeside(path string, mode os.FileMode) (*os.File, error) {
 	const onlyNew = os.O_WRONLY | os.O_CREATE | os.O_EXCL
 	defaultName := path + temporarySuffix
@@ -97,7 +99,7 @@ func createBeside(path string, mode os.FileMode) (*os.File, error) {
 		isLeftover := taken.IsDir() || time.Since(taken.ModTime()) > leftoverAge
 		if isLeftover {
 			removeErr := os.Remove(defaultName)
-			if removeErr != nil && taken.IsDir() { // somebody's files are in it
+			if removeErr != nil && taken.IsDir() { // the directory is not empty
 				return nil, err
 			}
 		}
@@ -105,7 +107,9 @@ func createBeside(path string, mode os.FileMode) (*os.File, error) {
 	return os.OpenFile(defaultName+"."+rand.Text(), onlyNew, mode)
 }
 
-// overwrite covers the old text in one write, with line ends behind a shorter text. So the file is never empty.
+// overwrite replaces the content of a file in place, so that the file is never empty. It covers the
+// old text with a single write, padded with newlines if the new text is shorter, and then truncates
+// the file.
 func overwrite(path string, from io.ReadSeeker) error {
 	if _, err := from.Seek(0, io.SeekStart); err != nil {
 		return err

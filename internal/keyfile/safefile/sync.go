@@ -5,7 +5,8 @@ import (
 	"path/filepath"
 )
 
-// SyncName lets the name of a new file survive a power cut, on systems that can sync a folder.
+// SyncName syncs the directory of path, where the system allows that, so that a new file's name
+// survives a power cut.
 func SyncName(path string) {
 	if dir, err := os.Open(filepath.Dir(path)); err == nil {
 		dir.Sync()
