@@ -17,7 +17,8 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
-// QueryParam selects the members that a query asks, and says how they reply. The zero value asks all members.
+// QueryParam selects the members that a query asks, and says how they reply. The zero value asks
+// all members.
 type QueryParam struct {
 	// FilterNodes, unless empty, names the members that are asked.
 	FilterNodes []string
@@ -27,19 +28,20 @@ type QueryParam struct {
 	// no member, and is logged.
 	FilterTags map[string]string
 
-	// RequestAck makes each member confirm that it has got the query, whether or not its program answers.
+	// RequestAck makes each member confirm that it has got the query, whether or not its program
+	// answers.
 	RequestAck bool
 
-	// RelayFactor is the number of other members, at most 8, that each forward a copy of a reply. That helps
-	// if a direct path is broken.
+	// RelayFactor is the number of other members, at most 8, that each forward a copy of a reply.
+	// That helps if a direct path is broken.
 	RelayFactor uint8
 
 	// Timeout is how long replies are collected. Zero or less means Serf.DefaultQueryTimeout.
 	Timeout time.Duration
 }
 
-// DefaultQueryTimeout returns GossipInterval × QueryTimeoutMult × the number of digits of the number
-// of living members. By default that is 3.2 s up to 9 members, and 6.4 s up to 99.
+// DefaultQueryTimeout returns GossipInterval × QueryTimeoutMult × the number of digits of the
+// number of living members. By default that is 3.2 s up to 9 members, and 6.4 s up to 99.
 func (s *Serf) DefaultQueryTimeout() time.Duration {
 	mult := setting(s.live().QueryTimeoutMult, defaults.QueryTimeoutMult)
 	return s.gossipInterval() * time.Duration(transmit.SteppedLimit(mult, max(1, s.list.NumMembers())))
@@ -67,7 +69,8 @@ func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryR
 		return nil, &SizeError{size, limit, "query exceeds limit of %d bytes"}
 	}
 	matcher, badFilter := message.NewMatcher(query.Filters)
-	if errors.Is(badFilter, message.ErrComplex) { // other bad filters are only logged, as in hashicorp/serf
+	// Other bad filters are only logged, as in hashicorp/serf.
+	if errors.Is(badFilter, message.ErrComplex) {
 		return nil, badFilter
 	}
 	var expected []string
@@ -96,7 +99,8 @@ func (s *Serf) Query(name string, payload []byte, params *QueryParam) (r *QueryR
 	return r, err
 }
 
-// queryMessage returns a query with time 0 and the longest ID, so that its size depends only on the arguments.
+// queryMessage returns a query with time 0 and the longest ID, so that its size depends only on the
+// arguments.
 func (s *Serf) queryMessage(name string, payload []byte, params *QueryParam) message.Query {
 	self := s.list.LocalNode()
 	q := message.Query{
@@ -118,7 +122,7 @@ func (s *Serf) queryMessage(name string, payload []byte, params *QueryParam) mes
 	return q
 }
 
-// matching returns the living and the hidden members that match the filters of a query.
+// matching returns the names of the live and hidden members that match the filters of a query.
 func (s *Serf) matching(matcher *message.Matcher) (names []string) {
 	for _, m := range read(s, (*core.Core).Recipients) {
 		if matcher.Matches(m.Name, m.Meta) {
@@ -128,8 +132,8 @@ func (s *Serf) matching(matcher *message.Matcher) (names []string) {
 	return names
 }
 
-// QueryResponse collects the replies to a query: at most one ack and one answer of each member. Read
-// them with Answers, or from the channels. It is safe for concurrent use.
+// QueryResponse collects the replies to a query: at most one ack and one answer of each member.
+// Read them with Answers, or from the channels. It is safe for concurrent use.
 type QueryResponse struct {
 	s       *Serf
 	id      core.QueryID
@@ -140,7 +144,7 @@ type QueryResponse struct {
 	answers   []Answer
 	missing   map[string]bool
 	ended     bool
-	changed   chan struct{} // is closed by the next answer, or by the end
+	changed   chan struct{} // closed by the next answer, or when the query ends
 	acks      chan string   // nil without RequestAck
 	responses chan NodeResponse
 }
@@ -158,7 +162,8 @@ type Answer struct {
 	Took    time.Duration
 }
 
-// expect makes channels with room for every reply that the protocol accepts.
+// expect records the members that should answer, and makes channels with room for every reply that
+// the core accepts.
 func (r *QueryResponse) expect(names []string, acks bool) {
 	r.missing = make(map[string]bool, len(names))
 	r.changed = make(chan struct{})
@@ -171,7 +176,7 @@ func (r *QueryResponse) expect(names []string, acks bool) {
 	}
 }
 
-// add takes in a new reply. s.mu must be held.
+// add records a new reply. s.mu must be held.
 func (r *QueryResponse) add(now time.Time, reply core.Reply) {
 	if reply.Ack {
 		if r.acks != nil {
@@ -198,9 +203,9 @@ func (s *Serf) endQuery(id core.QueryID) {
 	}
 }
 
-// Answers yields all answers in the order of their arrival. It ends as soon as Missing is empty, or when
-// the query or ctx ends. So it does not wait for members that this node did not know when it asked. Each
-// loop begins with the first answer.
+// Answers yields all answers in the order of their arrival. It ends as soon as Missing is empty, or
+// when the query or ctx ends. So it does not wait for members that this node did not know when it
+// asked. Each loop begins with the first answer.
 func (r *QueryResponse) Answers(ctx context.Context) iter.Seq[Answer] {
 	return func(yield func(Answer) bool) {
 		for next := 0; ; {
@@ -226,8 +231,8 @@ func (r *QueryResponse) Answers(ctx context.Context) iter.Seq[Answer] {
 	}
 }
 
-// Missing returns the sorted names of the members that have not answered, although they were running
-// and matched the filters when the query was sent.
+// Missing returns the sorted names of the members that have not answered, although they were
+// running and matched the filters when the query was sent.
 func (r *QueryResponse) Missing() []string {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
@@ -238,7 +243,8 @@ func (r *QueryResponse) Missing() []string {
 // answered earlier, or by Close or Serf.Shutdown.
 func (r *QueryResponse) ResponseCh() <-chan NodeResponse { return r.responses }
 
-// AckCh is like ResponseCh, for the names of the members that have got the query. It is nil without RequestAck.
+// AckCh is like ResponseCh, for the names of the members that have got the query. It is nil without
+// RequestAck.
 func (r *QueryResponse) AckCh() <-chan string { return r.acks }
 
 // Deadline returns when the query ends.

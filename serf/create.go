@@ -61,7 +61,7 @@ func Create(conf *Config) (*Serf, error) {
 	s.step(func(*core.Core, time.Time) { s.records = records })
 	s.meter.BelongTo(layer.Of(s.list).Meter)
 	s.log.BelongTo(layer.Of(s.list).Problems)
-	s.list.GossipSoon() // the delegates are ready, and need no grace period
+	s.list.GossipSoon() // the delegates are ready, so skip the startup grace period
 	s.callbacks.Enter()
 	go s.maintenanceLoop()
 	if s.snapshot != nil {
@@ -73,7 +73,7 @@ func Create(conf *Config) (*Serf, error) {
 	return s, nil
 }
 
-// unshared returns conf, or a copy if a running node reads it.
+// unshared returns conf, or a copy of it if a running node still uses it.
 func unshared(conf *memberlist.Config) *memberlist.Config {
 	if conf == nil {
 		return memberlist.DefaultLANConfig()
@@ -95,7 +95,7 @@ func newSerf(original *Config, conf Config) *Serf {
 	s.log.Layer = "serf"
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.core = core.New(time.Now(), conf.coreParams(), rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
-	s.meta, _ = encodeTags(conf.Tags, conf.ProtocolVersion) // validate has tried it
+	s.meta, _ = encodeTags(conf.Tags, conf.ProtocolVersion) // validate has ruled out an error
 	s.timer = time.AfterFunc(time.Hour, s.expire)
 	s.keys = &KeyManager{s: s, changeLock: make(ctxLock, 1)}
 	if !conf.DisableCoordinates {
@@ -110,7 +110,8 @@ func newSerf(original *Config, conf Config) *Serf {
 	return s
 }
 
-// maintenanceLoop reaps members, measures the queues, and starts a step when a hidden member changes, from Create to Shutdown.
+// maintenanceLoop runs from Create to Shutdown. It reaps members, measures the queues, and runs a
+// step when a hidden member changes, because that causes no event.
 func (s *Serf) maintenanceLoop() {
 	defer s.callbacks.Leave()
 	<-s.created

@@ -8,8 +8,8 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
 
-// deliverLoop gives the waiting events to the program. settle starts it when none runs. It ends when
-// no event waits, or with Shutdown.
+// deliverLoop passes the waiting events to the program. applyEffects starts it if it is not
+// running. It ends when no event waits, or at Shutdown.
 func (s *Serf) deliverLoop() {
 	defer s.callbacks.Leave()
 	<-s.created
@@ -61,7 +61,7 @@ func (s *Serf) deliver(e Event) {
 	}
 }
 
-// stalledAfter is how long the program may take for one event before the log says so.
+// stalledAfter is how long the program may take for one event before a warning is logged.
 const stalledAfter = 10 * time.Second
 
 func (s *Serf) reportStall() {

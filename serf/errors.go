@@ -9,7 +9,8 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
 
-// Compare errors with errors.Is. Those of package memberlist occur too: ErrShutdown, ErrLeft and ErrTimeout.
+// Compare errors with errors.Is. Those of package memberlist occur too: ErrShutdown, ErrLeft and
+// ErrTimeout.
 var (
 	// FeatureNotSupported means that Config.ProtocolVersion is too low.
 	FeatureNotSupported = errors.New("Feature not supported")
@@ -20,7 +21,8 @@ var (
 	// Config.MaxQueueDepth bounds how many messages may wait.
 	ErrBacklog = errors.New("serf: too many messages wait for gossip")
 
-	// ErrUnknownMember means that ForceLeave has got a name that is neither in Members nor looked for.
+	// ErrUnknownMember means that ForceLeave has got a name that is neither in Members nor looked
+	// for.
 	ErrUnknownMember = errors.New("serf: no member has this name")
 
 	// ErrMemberAlive means that ForceLeave has got the name of a living member.
@@ -32,22 +34,24 @@ var (
 	// ErrTooLate means that the deadline of the query has passed.
 	ErrTooLate error = core.ErrTooLate
 
-	// ErrKeysNotReady means that the next step of a key rotation might cut members off: see KeyManager.CheckUseKey.
+	// ErrKeysNotReady means that the next step of a key rotation might cut members off: see
+	// KeyManager.CheckUseKey.
 	ErrKeysNotReady = errors.New("serf: not all members are ready for this change of a key")
 )
 
-// SizeError means that tags, an event, a query or an answer were too large. Nothing was changed or sent.
+// SizeError means that tags, an event, a query or an answer were too large. Nothing was changed or
+// sent.
 type SizeError struct {
 	Size, Limit int // bytes, encoded
 
-	format string // of the text, with a verb for Limit
+	format string // format string of the error text, which prints Limit
 }
 
 func (e *SizeError) Error() string {
 	return fmt.Sprintf(cmp.Or(e.format, "longer than %d bytes"), e.Limit)
 }
 
-// wordedError is an error with the words that programs know from hashicorp/serf.
+// wordedError wraps cause in the error text that programs know from hashicorp/serf.
 type wordedError struct {
 	text  string
 	cause error

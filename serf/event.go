@@ -68,13 +68,15 @@ func (u UserEvent) EventType() EventType { return EventUser }
 func (u UserEvent) String() string { return "user-event: " + u.Name }
 
 // UserEvent sends an event to every member, this node included. It copies payload, and does not
-// wait. coalesce allows members with a UserCoalescePeriod to skip the event if a newer one has its name.
+// wait. coalesce allows members with a UserCoalescePeriod to skip the event if a newer one has its
+// name.
 //
 // After an error nothing is sent. After [ErrBacklog], try again later. After a [*SizeError],
 // shorten the payload or raise [Config.UserEventSizeLimit]. After Shutdown, UserEvent does nothing.
 func (s *Serf) UserEvent(name string, payload []byte, coalesce bool) (err error) {
 	e := message.Event{Name: []byte(name), Payload: payload, Coalesce: coalesce}
-	// The size is that at time 0. Otherwise an event that fits today would not fit next year.
+	// Measure the size with Lamport time 0. Otherwise an event that fits today could stop fitting
+	// as the time grows.
 	raw := len(name) + len(payload)
 	size := message.EventSize(len(name), len(payload))
 	switch limit := setting(s.live().UserEventSizeLimit, defaults.UserEventSizeLimit); {

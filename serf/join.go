@@ -77,7 +77,8 @@ func (s *Serf) mayJoin(to core.Contact, members []*memberlist.Node) bool {
 		return found == core.Recognized
 	}
 	m, _ := s.member(to.Name)
-	// New nodes may have joined a restarted seed first. Memberlist's own search takes them for another cluster.
+	// Accept a seed even among unknown members: it may have restarted, and new nodes may have
+	// joined it first. Memberlist's own reconnect would treat them as another cluster.
 	if m.Status == core.Failed && s.isSeed(to.Addr) {
 		return true
 	}
@@ -89,7 +90,7 @@ func (s *Serf) mayJoin(to core.Contact, members []*memberlist.Node) bool {
 
 const maxSeeds = 32
 
-// isSeed reports whether an argument of Join stands for addr now.
+// isSeed reports whether an argument of Join currently resolves to addr.
 func (s *Serf) isSeed(addr string) bool {
 	s.mu.Lock()
 	seeds := s.seeds
@@ -112,13 +113,13 @@ func (s *Serf) isSeed(addr string) bool {
 	return matches.Load()
 }
 
-// nameIntervals is the number of ProbeIntervals that yieldName waits. A member that lists this node pings it
-// meanwhile, and that voids the claim of the other node.
+// nameIntervals is how many ProbeIntervals yieldName waits. Any member that lists this node under
+// the disputed name pings it in that time, and this node then keeps the name.
 const nameIntervals = 10
 
-// yieldName shuts this node down if it has joined under the name of a living member. There is no
-// vote, because a node that gets no answers would lose it. Memberlist has the evidence: a member's
-// table lists the other node, the other node answers, and no member pings this one.
+// yieldName shuts this node down if it has joined under the name of a running member. There is no
+// vote, because a node that gets no answers would lose it. Memberlist supplies the evidence
+// instead: a member lists the other node, the other node answers, and no member pings this one.
 func (s *Serf) yieldName() {
 	noticed := time.Now()
 	s.sleep(s.ctx, nameIntervals*s.conf.MemberlistConfig.ProbeInterval)
@@ -126,8 +127,8 @@ func (s *Serf) yieldName() {
 	if owner == "" || !read(s, func(c *core.Core) bool { return c.WasNewMember(noticed) }) {
 		return
 	}
-	// The other node may have stopped by now, for example because this node replaces it. Read its table,
-	// without joining, to see whether it still runs.
+	// The other node may have stopped by now, for example because this node replaces it. Read its
+	// member list, without joining, to check that it still runs.
 	there := false
 	s.list.JoinIf(s.ctx, memberlist.Address{Addr: owner, Name: s.conf.NodeName}, func(members []*memberlist.Node) bool {
 		there = slices.ContainsFunc(members, func(n *memberlist.Node) bool {

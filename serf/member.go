@@ -75,7 +75,7 @@ func newMembers(from []core.Member) []Member {
 	return members
 }
 
-// candidate converts a node that need not be in Members.
+// candidate converts a memberlist node, which need not be in Members, to a Member.
 func candidate(n *memberlist.Node) Member {
 	m := newMember(core.Member{Node: (*core.Node)(n)})
 	if n.State == memberlist.StateLeft {
@@ -107,8 +107,8 @@ func (s *Serf) member(name string) (core.Member, bool) {
 }
 
 // SetTags replaces all tags of this node, and waits until the change has been sent. After a
-// *SizeError nothing has changed. After BroadcastTimeout the error is memberlist.ErrTimeout, and the
-// members are still being told.
+// *SizeError nothing has changed. After BroadcastTimeout the error is memberlist.ErrTimeout, and
+// the members are still being told.
 func (s *Serf) SetTags(tags map[string]string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), s.broadcastTimeout())
 	defer cancel()
@@ -124,7 +124,7 @@ func (s *Serf) SetTagsContext(ctx context.Context, tags map[string]string) error
 	s.mu.Lock()
 	s.meta = meta
 	s.callersConf.Tags = maps.Clone(tags)
-	s.callersConf.Init() // programs write into the map
+	s.callersConf.Init() // never leave Tags nil: programs write into the map
 	s.mu.Unlock()
 	return s.Memberlist().UpdateNodeContext(ctx)
 }

@@ -83,7 +83,8 @@ func replyCounter(r core.Reply) *meter.Metric {
 	return meter.SerfResponses
 }
 
-// changeReports has the words for which operators search in logs, and the counters.
+// changeReports has, for each kind of change, the word that operators search for in logs, and the
+// counter.
 var changeReports = [...]struct {
 	word    string
 	counter *meter.Metric
@@ -124,10 +125,10 @@ func (s *Serf) logConflict(listed, other *memberlist.Node) {
 	s.log.Write(logs.SerfOwnConflict, other.Address())
 }
 
-// metricNames holds the names of events and queries that have a metric of their own. They are few
-// and short, because they come from the network, and a sink keeps each metric for ever.
+// metricNames holds the names of the events and queries that have their own metric. Their number
+// and length are limited, because they come from the network and a sink keeps each metric forever.
 type metricNames struct {
-	mu    sync.Mutex // leaf
+	mu    sync.Mutex // no other lock is taken while it is held
 	known map[string]bool
 }
 

@@ -18,10 +18,11 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/snapshot"
 )
 
-// Serf is one node of a cluster. Create makes one. All methods may be called from any goroutine at any time.
+// Serf is one node of a cluster. Create makes one. All methods may be called from any goroutine at
+// any time.
 type Serf struct {
-	conf        Config                 // as at Create, with defaults
-	liveConf    atomic.Pointer[Config] // see live
+	conf        Config                 // copy made by Create, with defaults filled in
+	liveConf    atomic.Pointer[Config] // the program's Config, for settings read at each use
 	log         *logs.Logger
 	meter       *meter.Meter
 	metricNames metricNames
@@ -29,23 +30,24 @@ type Serf struct {
 	snapshot    *snapshot.File // nil without a SnapshotPath
 	coordinates *coordinates   // nil with DisableCoordinates
 
-	// Memberlist calls the delegate before Create has stored list. So the delegate's work must wait for created.
+	// Memberlist calls the delegate before Create has set list. Work that needs list must wait
+	// until created is closed.
 	list    *memberlist.Memberlist
 	created chan struct{}
 
-	// mu guards this group of fields. A goroutine that holds it does no I/O, does not wait, and calls
-	// neither the program nor memberlist.
+	// mu guards this group of fields. A goroutine that holds it does no I/O, does not wait, and
+	// calls neither the program nor memberlist.
 	mu          sync.Mutex
 	core        *core.Core
-	records     *wait.Latest[*core.Node] // see layer.Node.FollowRecords; Create sets it once
+	records     *wait.Latest[*core.Node] // changes of all members, even hidden ones; set by Create
 	state       SerfState
-	meta        []byte   // this node's tags
-	callersConf *Config  // programs read the present tags there
+	meta        []byte   // this node's encoded tags
+	callersConf *Config  // SetTags updates its Tags, because programs read them there
 	seeds       []string // the last maxSeeds arguments of Join
 	timer       *time.Timer
 	timerDue    time.Time
-	delivering  bool      // a deliverLoop runs
-	takenAt     time.Time // when it took its last event
+	delivering  bool      // a deliverLoop is running
+	takenAt     time.Time // when deliverLoop took its last event
 	waits       map[core.Ticket]chan<- bool
 	asked       map[core.QueryID]*QueryResponse
 	dropped     map[string]uint64
@@ -53,25 +55,26 @@ type Serf struct {
 	joinLock ctxLock
 
 	sends     pool.Pool // calls of memberlist, whose transport may block
-	dials     pool.Pool // joins with former members
+	dials     pool.Pool // attempts to rejoin former members
 	handlers  pool.Pool // OnQuery
 	builtins  pool.Pool // the queries that this package answers
 	conflicts pool.Pool // OnConflict
 	nameCheck pool.Pool // yieldName
 
-	fileWriters wait.Gate // goroutines that write files; Shutdown waits diskGrace for them
-	callbacks   wait.Gate // goroutines that may be in the program's code; Shutdown waits callbackGrace
+	fileWriters wait.Gate // goroutines that write files; Shutdown waits up to diskGrace
+	callbacks   wait.Gate // goroutines that may run the program's code; up to callbackGrace
 	ctx         context.Context
-	cancel      context.CancelFunc // Shutdown has begun
-	closed      chan struct{}      // Shutdown is over
+	cancel      context.CancelFunc // called when Shutdown begins
+	closed      chan struct{}      // closed when Shutdown has finished
 }
 
 const (
 	diskGrace     = 5 * time.Second
-	callbackGrace = 10 * time.Millisecond // short, because a handler may be the caller of Shutdown
+	callbackGrace = 10 * time.Millisecond // short, because a handler may itself call Shutdown
 )
 
-// SerfState says whether a node runs, is leaving, has left or is shut down. It changes only in that order.
+// SerfState says whether a node runs, is leaving, has left or is shut down. It changes only in that
+// order.
 type SerfState int
 
 // The states of a node.
@@ -92,7 +95,7 @@ func (s SerfState) String() string {
 // State returns the state of this node.
 func (s *Serf) State() SerfState { return s.advance(SerfAlive) }
 
-// advance raises the state, and returns what it was.
+// advance moves the state forward to at least to, and returns the previous state.
 func (s *Serf) advance(to SerfState) (was SerfState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,10 +115,10 @@ func (s *Serf) ProtocolVersion() uint8 {
 // ValidateNodeNames checks this node's name, if Config.ValidateNodeNames is set.
 func (s *Serf) ValidateNodeNames() error { return s.live().validateName(s.conf.NodeName) }
 
-// Leave tells all members that this node goes on purpose, and sends the user events that still wait.
-// Call Shutdown afterwards. It usually takes LeavePropagateDelay plus about a second, and at most
-// LeavePropagateDelay + 2 × BroadcastTimeout. If that time was too short, it logs a warning and returns
-// nil. It fails only during another Leave, and after Shutdown.
+// Leave tells all members that this node goes on purpose, and sends the user events that still
+// wait. Call Shutdown afterwards. It usually takes LeavePropagateDelay plus about a second, and at
+// most LeavePropagateDelay + 2 × BroadcastTimeout. If that time was too short, it logs a warning
+// and returns nil. It fails only during another Leave, and after Shutdown.
 func (s *Serf) Leave() error {
 	err := s.LeaveContext(context.Background())
 	if unconfirmed := (unconfirmedLeaveError{}); errors.As(err, &unconfirmed) {
@@ -125,7 +128,8 @@ func (s *Serf) Leave() error {
 	return err
 }
 
-// unconfirmedLeaveError means that this node has left, and the members may not have got all its messages.
+// unconfirmedLeaveError means that this node has left, but the members may not have received all
+// its messages.
 type unconfirmedLeaveError struct{ error }
 
 func (e unconfirmedLeaveError) Unwrap() error { return e.error }
@@ -146,14 +150,17 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 	if s.snapshot != nil {
 		s.snapshot.Leave()
 	}
-	// The intent goes first, because members of hashicorp/serf take a leave message without it for a failure.
+	// Send Serf's leave intent before memberlist's leave message. Without the intent, members that
+	// run hashicorp/serf report a failure.
 	timeout := s.broadcastTimeout()
 	if end, ok := ctx.Deadline(); ok {
-		timeout = min(timeout, time.Until(end)/2) // leaves time for the leave message
+		timeout = min(timeout, time.Until(end)/2) // keep half of the time for the leave message
 	}
 	intent, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	s.broadcast(intent, (*core.Core).Leave) // a timeout cuts off only repeats; the leave message shows whether members hear this node
+	// Ignore a timeout: it only ends the wait for retransmissions, and the leave message below
+	// shows whether members receive from this node.
+	s.broadcast(intent, (*core.Core).Leave)
 	err := s.awaitOwnEvents(intent)
 	leaveCtx, cancel := context.WithTimeout(ctx, s.broadcastTimeout())
 	defer cancel()
@@ -165,7 +172,7 @@ func (s *Serf) LeaveContext(ctx context.Context) error {
 	return nil
 }
 
-// awaitOwnEvents waits until each user event of this node has been in a packet.
+// awaitOwnEvents waits until each user event of this node has been sent at least once.
 func (s *Serf) awaitOwnEvents(ctx context.Context) error {
 	for {
 		unsent := read(s, (*core.Core).UnsentEvents)
@@ -179,7 +186,7 @@ func (s *Serf) awaitOwnEvents(ctx context.Context) error {
 	}
 }
 
-// sleep ends early with ctx or with Shutdown.
+// sleep waits for d, or until ctx ends or Shutdown begins.
 func (s *Serf) sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -189,9 +196,9 @@ func (s *Serf) sleep(ctx context.Context, d time.Duration) {
 }
 
 // Shutdown stops this node, and always returns nil. Without Leave, the others report a failure.
-// When it returns, the address is free, the snapshot is written, and queries have ended. Events that the
-// program has not taken are lost, and so are those that still wait for gossip. It may be called more
-// than once, and from handlers.
+// When it returns, the address is free, the snapshot is written, and queries have ended. Events
+// that the program has not taken are lost, and so are those that still wait for gossip. It may be
+// called more than once, and from handlers.
 func (s *Serf) Shutdown() error {
 	was := s.stop()
 	if was == SerfShutdown {
@@ -234,11 +241,12 @@ func awaitEmpty(g *wait.Gate, longest time.Duration) {
 	}
 }
 
-// ShutdownCh returns a channel that is closed when this node has stopped. A node can stop by itself:
-// see Config.EnableNameConflictResolution.
+// ShutdownCh returns a channel that is closed when this node has stopped. A node can stop by
+// itself: see Config.EnableNameConflictResolution.
 func (s *Serf) ShutdownCh() <-chan struct{} { return s.closed }
 
-// ctxLock is a lock that may be held while its holder waits for the network.
+// ctxLock is a lock whose waiters can give up when their context ends. Its holder may wait for the
+// network.
 type ctxLock chan struct{}
 
 func (t ctxLock) lock(ctx context.Context) error {

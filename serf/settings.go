@@ -8,23 +8,25 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
 
-// Programs change their Config after Create, because hashicorp/serf reads most fields at each use. These reads
-// are not synchronised. So each field is read only where hashicorp/serf reads it too: a field that only methods
-// read there is never read by a goroutine of the node, and the Config is never copied as a whole.
+// Programs may change their Config after Create, because hashicorp/serf reads most fields at each
+// use, without a lock. To add no data races, this package reads each field only where
+// hashicorp/serf does. If that reads a field only in API methods, no background goroutine reads it
+// here, and a running node never copies the Config as a whole.
 
 var (
 	defaults    = Config{}.withDefaults()
 	lanDefaults = sync.OnceValue(memberlist.DefaultLANConfig)
 )
 
-// live returns the Config for the settings that are read at each use. Its numbers may be zero: see setting.
+// live returns the Config for the settings that are read at each use. Its numbers may be zero, so
+// pass them through setting to get the default.
 func (s *Serf) live() *Config { return s.liveConf.Load() }
 
-// follow makes s read conf from now on. A node that has read conf so far returns to the settings of its
-// own Create, because the program has changed conf for s.
+// follow makes s read its live settings from conf. An earlier node that was reading conf goes back
+// to the settings of its own Create, because the program has changed conf for s.
 func (s *Serf) follow(conf *Config) {
 	if earlier := conf.reader; earlier != nil {
-		earlier.liveConf.CompareAndSwap(conf, &earlier.conf) // unless conf is a copy
+		earlier.liveConf.CompareAndSwap(conf, &earlier.conf) // no effect if conf is a copy
 	}
 	conf.reader, s.conf.reader = s, nil
 	s.liveConf.Store(conf)
@@ -48,7 +50,8 @@ func (s *Serf) gossipInterval() time.Duration {
 	return setting(s.conf.MemberlistConfig.GossipInterval, lanDefaults().GossipInterval)
 }
 
-// renewParams gives the protocol the settings that the timers of hashicorp/serf read.
+// renewParams passes to the core the current values of the settings that hashicorp/serf rereads in
+// its timers.
 func (s *Serf) renewParams() {
 	s.step(func(c *core.Core, _ time.Time) {
 		conf := s.live()

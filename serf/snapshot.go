@@ -12,11 +12,11 @@ import (
 
 const (
 	flushInterval = 500 * time.Millisecond
-	lookInterval  = 32 * time.Second // a file without changes is checked that often, because it may have been deleted
+	lookInterval  = 32 * time.Second // an unchanged file is still checked, in case it was deleted
 	compactSize   = 128 << 10
 )
 
-// openSnapshot restores the clocks, and returns what the file says.
+// openSnapshot opens the snapshot file, restores the clocks from it, and returns its contents.
 func (s *Serf) openSnapshot() (state snapshot.State, err error) {
 	if s.conf.SnapshotPath == "" {
 		return state, nil
@@ -68,8 +68,9 @@ func (s *Serf) snapshotLoop() {
 	keepFlushed(s.snapshot, lookInterval, s.ctx.Done(), s.log, s.meter, func() message.Times { return read(s, (*core.Core).Times) })
 }
 
-// keepFlushed writes the changes of f within flushInterval, and a last time when stop is closed. While there is nothing to
-// write, the pauses between its looks at the file double up to longest.
+// keepFlushed writes the changes of file within flushInterval, and a last time when stop is closed.
+// While there is nothing to write, the interval between its checks of the file doubles, up to
+// longest.
 func keepFlushed(file *snapshot.File, longest time.Duration, stop <-chan struct{}, log *logs.Logger, metrics *meter.Meter, clocks func() message.Times) {
 	began := time.Now()
 	interval := flushInterval

@@ -11,13 +11,13 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/snapshot"
 )
 
-// Snapshotter reads and writes a snapshot without a node. It exists because hashicorp/serf exports it.
-// A node needs only Config.SnapshotPath.
+// Snapshotter reads and writes a snapshot without a node. It exists because hashicorp/serf exports
+// it. A node needs only Config.SnapshotPath.
 type Snapshotter struct {
 	file  *snapshot.File
 	loops sync.WaitGroup
 
-	mu     sync.Mutex // leaf
+	mu     sync.Mutex // no other lock is taken while it is held
 	clocks message.Times
 }
 
@@ -49,7 +49,7 @@ func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logg
 		s.recordLoop(in, outCh, shutdownCh)
 	})
 	s.loops.Go(func() {
-		// The clock of the program does not say when it changes.
+		// Poll every flushInterval, because the program's clock does not signal its changes.
 		keepFlushed(file, flushInterval, drained, lines, meter.New(nil), func() message.Times {
 			return s.raise(message.Times{Member: uint64(max(1, clock.Time()) - 1)})
 		})
@@ -57,7 +57,8 @@ func NewSnapshotter(path string, minCompactSize int, rejoinAfterLeave bool, logg
 	return in, s, nil
 }
 
-// recordLoop ends when stop is closed and the events that waited then are noted.
+// recordLoop records the events from in. When stop is closed, it records those that are already
+// queued, and ends.
 func (s *Snapshotter) recordLoop(in <-chan Event, out chan<- Event, stop <-chan struct{}) {
 	for {
 		select {
@@ -89,7 +90,7 @@ func (s *Snapshotter) record(e Event, out chan<- Event) {
 	}
 }
 
-// raise makes each clock at least as high as in to, and returns all.
+// raise advances each clock to at least its value in to, and returns all three.
 func (s *Snapshotter) raise(to message.Times) message.Times {
 	s.mu.Lock()
 	defer s.mu.Unlock()

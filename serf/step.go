@@ -10,15 +10,16 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/pool"
 )
 
-// step gives the protocol an input, and carries out its effects. After Shutdown it does nothing.
+// step gives the protocol core an input, and carries out the resulting effects. After Shutdown it
+// does nothing.
 //
-//	lock → input → settle → unlock → carryOut
+//	lock → input → applyEffects → unlock → carryOut
 func (s *Serf) step(input func(c *core.Core, now time.Time)) {
 	fx := s.decide(input)
 	s.carryOut(&fx)
 }
 
-// decide is the part of a step that holds the lock.
+// decide is the part of a step that holds the lock. The caller must pass the result to carryOut.
 func (s *Serf) decide(input func(c *core.Core, now time.Time)) (fx core.Effects) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -32,7 +33,9 @@ func (s *Serf) decide(input func(c *core.Core, now time.Time)) (fx core.Effects)
 	return fx
 }
 
-// takeRecords precedes each input, so that a member is known to be hidden before its leave event. s.mu must be held.
+// takeRecords passes memberlist's changed member records to the core. It runs before each input, so
+// that the core knows that a member is merely hidden before it handles that member's leave event.
+// s.mu must be held.
 func (s *Serf) takeRecords(now time.Time) {
 	if s.records == nil { // Create has not set it yet
 		return
@@ -42,17 +45,18 @@ func (s *Serf) takeRecords(now time.Time) {
 	}
 }
 
-// read asks the protocol something, also after Shutdown.
+// read calls ask with the lock held. Unlike step, it also works after Shutdown.
 func read[T any](s *Serf, ask func(*core.Core) T) T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return ask(s.core)
 }
 
-// applyEffects carries out the effects whose order matters. They only touch memory. s.mu must be held.
+// applyEffects carries out the effects whose order matters. They only touch memory. s.mu must be
+// held.
 func (s *Serf) applyEffects(now time.Time, fx *core.Effects) {
 	for _, done := range fx.Completed {
-		s.waits[done.Ticket] <- done.Sent // has room
+		s.waits[done.Ticket] <- done.Sent // buffered, so it never blocks
 		delete(s.waits, done.Ticket)
 	}
 	for _, r := range fx.Replies {
@@ -79,7 +83,7 @@ func (s *Serf) applyEffects(now time.Time, fx *core.Effects) {
 	}
 }
 
-// carryOut does the rest, without the lock. It never waits for the network.
+// carryOut carries out the remaining effects, without the lock. It never waits for the network.
 func (s *Serf) carryOut(fx *core.Effects) {
 	if fx.Gossip {
 		select {
@@ -95,7 +99,7 @@ func (s *Serf) carryOut(fx *core.Effects) {
 		}
 	}
 	for _, to := range fx.Dials {
-		s.spawn(&s.dials, func() { s.dial(to) }) // if there are too many, the protocol asks again later
+		s.spawn(&s.dials, func() { s.dial(to) }) // if the pool is full, the core retries later
 	}
 	for _, name := range fx.Abandoned {
 		s.spawn(&s.sends, func() { s.list.ForgetMember(name) })
@@ -118,7 +122,8 @@ func (s *Serf) expire() {
 	})
 }
 
-// spawn lets a pool run a job, but not before Create has returned. It returns false if the pool is full.
+// spawn runs job in pool p, but not before Create has returned. It returns false if the pool is
+// full.
 func (s *Serf) spawn(p *pool.Pool, job func()) bool {
 	return p.Go(func() {
 		<-s.created
@@ -128,7 +133,7 @@ func (s *Serf) spawn(p *pool.Pool, job func()) bool {
 	})
 }
 
-// send waits for the transport.
+// send sends a packet, and may block in the transport.
 func (s *Serf) send(p core.Packet) error {
 	err := s.list.SendToAddress(memberlist.Address{Addr: p.To.Address(), Name: p.To.Name}, p.Msg)
 	if err != nil && s.ctx.Err() == nil {
@@ -137,7 +142,8 @@ func (s *Serf) send(p core.Packet) error {
 	return err
 }
 
-// broadcast waits until the message that input queues has been sent often enough.
+// broadcast runs input, which queues a message, and waits until gossip has sent that message often
+// enough.
 func (s *Serf) broadcast(ctx context.Context, input func(*core.Core, time.Time) core.Ticket) error {
 	done := make(chan bool, 1)
 	s.step(func(c *core.Core, now time.Time) {
@@ -160,7 +166,7 @@ func (s *Serf) broadcast(ctx context.Context, input func(*core.Core, time.Time) 
 	}
 }
 
-// drop counts and logs something that the shell has dropped.
+// drop counts and logs something that was dropped outside the core.
 func (s *Serf) drop(why core.Reason, what string) {
 	s.step(func(c *core.Core, _ time.Time) { c.Drop(why, what) })
 }

@@ -16,9 +16,9 @@ const (
 	// maxRTT is the longest round trip that Update accepts, and the largest number in a coordinate.
 	maxRTT = 10 * time.Second
 
-	// errorCap limits the error, in seconds, that one measurement corrects, unless a recent round
-	// trip to that node was longer. With the default Config, one update moves the position by a
-	// quarter of the limit, and raises the height by at most as much.
+	// errorCap limits the error, in seconds, that one measurement can correct. If a recent round
+	// trip to that node was longer, that time is the limit instead. With the default Config, one
+	// update moves the position, and raises the height, by at most a quarter of the limit.
 	errorCap = 0.1
 )
 
@@ -37,8 +37,8 @@ type Client struct {
 	mu        sync.Mutex
 	own       *Coordinate
 	random    func() float64
-	rtts      map[string][]float64 // the last ones to each node
-	residuals []float64            // by how much the last estimates were too short
+	rtts      map[string][]float64 // the latest round-trip times to each node, in seconds
+	residuals []float64            // measured minus estimated time, for the latest updates
 	stats     ClientStats
 }
 
@@ -105,7 +105,7 @@ func (c *Client) Update(node string, other *Coordinate, rtt time.Duration) (*Coo
 
 	c.move(other, max(median, tiny), limit)
 	c.adjust(clamp(median-c.own.unadjusted(other), limit))
-	if rho := c.config.GravityRho; rho != 0 { // keeps the whole cluster from drifting away
+	if rho := c.config.GravityRho; rho != 0 { // pull towards the origin, or the cluster drifts
 		far := c.origin.DistanceTo(c.own).Seconds() / rho
 		c.own.push(c.config, -far*far, c.origin, c.random)
 	}
@@ -120,7 +120,8 @@ func (c *Coordinate) plausible() bool {
 	return c.Error >= 0 && c.Height >= 0 && c.largest() <= maxRTT.Seconds()
 }
 
-// move is one step of Vivaldi (figure 3 of the paper). The node that is less sure moves more.
+// move is one step of Vivaldi (figure 3 of the paper). The higher this node's Error is compared
+// with the other's, the further it moves.
 func (c *Client) move(other *Coordinate, rtt, limit float64) {
 	own, conf := c.own, c.config
 	wrongBy := rtt - own.DistanceTo(other).Seconds()
@@ -128,7 +129,8 @@ func (c *Client) move(other *Coordinate, rtt, limit float64) {
 	share := conf.VivaldiCE * weight
 	own.Error = min(conf.VivaldiErrorMax, share*math.Abs(wrongBy)/rtt+own.Error*(1-share))
 
-	highest := own.Height + conf.VivaldiCC*limit // a very near position would multiply the height
+	// Cap the height, because push would multiply it if the two positions are very close.
+	highest := own.Height + conf.VivaldiCC*limit
 	own.push(conf, conf.VivaldiCC*weight*clamp(wrongBy, limit), other, c.random)
 	own.Height = min(own.Height, highest)
 }
@@ -154,7 +156,8 @@ func keepLast(list []float64, x float64, n uint) []float64 {
 	return append(slices.Delete(list, 0, max(0, len(list)+1-int(n))), x)
 }
 
-// DistanceTo estimates the round trip from this node to other. It panics like Coordinate.DistanceTo.
+// DistanceTo estimates the round trip from this node to other. It panics like
+// Coordinate.DistanceTo.
 func (c *Client) DistanceTo(other *Coordinate) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -24,14 +24,15 @@ type Coordinate struct {
 	Height     float64   // the delay that all packets of this node have, whatever their destination
 }
 
-// DimensionalityConflictError is the value of a panic about two coordinates of different dimensions.
+// DimensionalityConflictError is the value of a panic about two coordinates of different
+// dimensions.
 type DimensionalityConflictError struct{}
 
 func (e DimensionalityConflictError) Error() string {
 	return "coordinate dimensionality does not match"
 }
 
-// tiny is the distance below which two positions count as equal.
+// tiny is the distance, in seconds, below which two positions are treated as equal.
 const tiny = 1e-6
 
 // NewCoordinate returns the position of a node that has measured nothing: the origin.
@@ -61,8 +62,8 @@ func (c *Coordinate) largest() float64 {
 // IsCompatibleWith reports whether both coordinates have the same number of dimensions.
 func (c *Coordinate) IsCompatibleWith(other *Coordinate) bool { return len(c.Vec) == len(other.Vec) }
 
-// DistanceTo estimates the round trip to other. The result is never negative. DistanceTo panics with
-// a DimensionalityConflictError unless the coordinates are compatible.
+// DistanceTo estimates the round trip to other. The result is never negative. DistanceTo panics
+// with a DimensionalityConflictError unless the coordinates are compatible.
 func (c *Coordinate) DistanceTo(other *Coordinate) time.Duration {
 	d := c.unadjusted(other)
 	if adjusted := d + c.Adjustment + other.Adjustment; adjusted > 0 {

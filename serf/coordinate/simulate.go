@@ -22,7 +22,8 @@ func GenerateClients(nodes int, config *Config) (clients []*Client, err error) {
 
 func seeded(seed int) *rand.Rand { return rand.New(rand.NewPCG(uint64(seed), 1)) }
 
-// matrix returns the round trips between all nodes. It asks between for each pair with i < j.
+// matrix returns the symmetric matrix of round-trip times. It calls between for each pair with i <
+// j.
 func matrix(nodes int, between func(i, j int) time.Duration) [][]time.Duration {
 	rtts := make([][]time.Duration, nodes)
 	for j := range rtts {
@@ -50,8 +51,8 @@ func GenerateGrid(nodes int, spacing time.Duration) [][]time.Duration {
 	})
 }
 
-// GenerateSplit returns the round trips between nodes at two sites: lan within a site, and lan + wan
-// between them. The nodes 0 to nodes/2 are at the first site.
+// GenerateSplit returns the round trips between nodes at two sites: lan within a site, and lan +
+// wan between them. The nodes 0 to nodes/2 are at the first site.
 func GenerateSplit(nodes int, lan time.Duration, wan time.Duration) [][]time.Duration {
 	return matrix(nodes, func(i, j int) time.Duration {
 		if i <= nodes/2 && nodes/2 < j {
@@ -78,8 +79,8 @@ func GenerateRandom(nodes int, mean time.Duration, deviation time.Duration) [][]
 	return matrix(nodes, func(int, int) time.Duration { return mean + times(random.NormFloat64(), deviation) })
 }
 
-// Simulate lets each client measure its round trip to a random other one, cycles times. With clients
-// from GenerateClients the result is the same each time.
+// Simulate lets each client measure its round trip to a random other one, cycles times. With
+// clients from GenerateClients the result is the same each time.
 func Simulate(clients []*Client, truth [][]time.Duration, cycles int) {
 	if len(clients) < 2 {
 		return
@@ -88,7 +89,8 @@ func Simulate(clients []*Client, truth [][]time.Duration, cycles int) {
 	for range cycles {
 		for i, c := range clients {
 			j := (i + 1 + random.IntN(len(clients)-1)) % len(clients)
-			c.Update(strconv.Itoa(j), clients[j].GetCoordinate(), truth[i][j]) // a refused measurement is left out
+			// A measurement that Update refuses is skipped.
+			c.Update(strconv.Itoa(j), clients[j].GetCoordinate(), truth[i][j])
 		}
 	}
 }

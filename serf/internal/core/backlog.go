@@ -6,7 +6,7 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
-// Event is something to tell the program. Kind says which of the other fields is set.
+// Event is an event for the program. Kind says which of the other fields is set.
 type Event struct {
 	Kind    Kind
 	Members []Member
@@ -23,16 +23,17 @@ func (e Event) size() int {
 	return overhead + len(e.User.Name) + len(e.User.Payload)
 }
 
-// backlog holds the events that the program has not taken yet, in order. Nothing waits for the
-// program. If too much piles up, further user events and queries are dropped and counted. Changes
-// of members are coalesced instead, so that the events still add up to the members.
+// backlog holds the events that the program has not taken yet, in order. The protocol never waits
+// for the program. If too much piles up, further user events and queries are dropped and counted.
+// Member changes are coalesced instead, so that the program can still derive the member list from
+// its events.
 type backlog struct {
 	events  []Event
-	bytes   int // of user events and queries, also those in heldUsers
-	changes int // members in events
+	bytes   int // size of the user events and queries, including heldUsers
+	changes int // number of member changes in events
 
 	heldChanges              map[string][]Change // by member
-	heldUsers                map[string][]Event  // by name
+	heldUsers                map[string][]Event  // by event name
 	memberPeriod, userPeriod period
 }
 
@@ -41,7 +42,7 @@ const (
 	maxBacklogChanges = 16384
 )
 
-// report tells the shell and the program that a member has changed.
+// report passes a member's change to the shell, and queues an event for the program.
 func (c *Core) report(now time.Time, change Change) {
 	c.fx.Changes = append(c.fx.Changes, change)
 	switch b := &c.backlog; {
@@ -55,7 +56,7 @@ func (c *Core) report(now time.Time, change Change) {
 	}
 }
 
-// deliver tells the program of a user event or a query.
+// deliver queues a user event or a query for the program.
 func (c *Core) deliver(now time.Time, e Event) {
 	b := &c.backlog
 	if b.bytes+e.size() > maxBacklogBytes {

@@ -10,16 +10,17 @@ import (
 // clock is a Lamport clock. Its value is the time of this node's next message.
 type clock uint64
 
-// highestTime returns the highest Lamport time that is accepted. Without a limit, one forged message
-// could take a clock to its end, where nothing is newer. If the limit depended on the Lamport clock, a
-// few messages could raise one node's clock until the others refuse its messages. The limit follows the
-// wall clock, so all nodes share it, and it rises faster than any cluster counts.
+// highestTime returns the highest Lamport time that is accepted. Without a limit, one forged
+// message could push a clock to its maximum, and no later message would be newer. If the limit
+// depended on the Lamport clock, a few messages could raise one node's clock until the others
+// refuse its messages. So the limit follows the wall clock: all nodes share it, and it rises faster
+// than any cluster's Lamport time.
 //
-// After a forged time at the limit, event_gaps is meaningless, and a member whose wall clock is
-// behind refuses new events until it catches up.
+// After a forged time at the limit, Stats.EventGaps is meaningless, and a member whose wall clock
+// is behind refuses new events until it catches up.
 func highestTime(now time.Time) uint64 { return 1<<48 + uint64(max(0, now.UnixMicro())) }
 
-// witness moves k beyond t. It returns false if t is too high.
+// witness advances clock k beyond the received time t. It returns false if t is above highestTime.
 func (c *Core) witness(now time.Time, k *clock, t uint64) bool {
 	if t < uint64(*k) {
 		return true
@@ -47,7 +48,8 @@ func (c *Core) Times() message.Times {
 	return message.Times{Member: uint64(c.memberClock) - 1, Event: uint64(c.events.clock) - 1, Query: uint64(c.queries.clock) - 1}
 }
 
-// Restore sets the clocks after a restart. Events and queries up to these times are not delivered again.
+// Restore sets the clocks after a restart. Events and queries up to these times are not delivered
+// again.
 func (c *Core) Restore(now time.Time, last message.Times) {
 	c.witness(now, &c.memberClock, last.Member)
 	if c.witness(now, &c.events.clock, last.Event) {

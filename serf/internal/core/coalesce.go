@@ -8,14 +8,14 @@ import (
 	"github.com/swimguard/memberlist/internal/deadline"
 )
 
-// Coalescing holds events back until none has come for Quiet, but for Longest at most.
+// Coalescing holds events back until none has come for Quiet, but for at most Longest.
 type Coalescing struct{ Longest, Quiet time.Duration }
 
 func (c Coalescing) on() bool { return c.Longest > 0 && c.Quiet > 0 }
 
 // period is the time in which events are held back.
 type period struct {
-	ends  time.Time // at the latest
+	ends  time.Time // the latest time at which the period ends
 	timer deadline.Item[timerHandler]
 }
 
@@ -27,14 +27,15 @@ func (c *Core) extend(now time.Time, p *period, how Coalescing) {
 	c.timers.Set(now, &p.timer, now.Add(min(how.Quiet, p.ends.Sub(now))))
 }
 
-// holdChange adds a change to those of its member, and leaves out repetitions:
+// holdChange appends a change to the held changes of its member, and leaves out repetitions:
 //
 //	update, update          becomes  update
 //	failed, join, failed    becomes  failed
 //	join of a new member, ..., reap  becomes  nothing
 //
-// The last rule needs another held change. The program may have seen the new member in Members, and
-// may read that list again only after an event.
+// The last rule applies only if a change of another member is held, so that some event still
+// follows. The program may have seen the new member in Members, and may read that list again only
+// after an event.
 func (b *backlog) holdChange(change Change) {
 	name := change.Member.Name
 	held := b.heldChanges[name]
@@ -55,8 +56,8 @@ func (b *backlog) holdChange(change Change) {
 	b.heldChanges[name] = append(held, change)
 }
 
-// flushMembers releases the held changes if the backlog has room: the first change of each member,
-// in one event for each kind, then the second, and so on.
+// flushMembers releases the held changes if the backlog has room. It releases the first change of
+// every member, grouped into one event per kind, then the second change, and so on.
 func (b *backlog) flushMembers() {
 	if len(b.heldChanges) == 0 || b.changes >= maxBacklogChanges {
 		return
@@ -80,7 +81,7 @@ func (b *backlog) flushMembers() {
 	b.heldChanges = nil
 }
 
-// holdUserEvent keeps the events with the highest time of each name.
+// holdUserEvent holds e back. Of each name, only the events with the highest Lamport time are kept.
 func (b *backlog) holdUserEvent(e Event) {
 	name := string(e.User.Name)
 	held := b.heldUsers[name]

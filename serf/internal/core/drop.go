@@ -52,7 +52,7 @@ func (r Reason) Advice() string {
 // Drop counts things that were dropped for one reason.
 type Drop struct {
 	Reason Reason
-	What   string // the first of them
+	What   string // describes the first of them
 	Count  int
 }
 

@@ -10,11 +10,12 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
-// history holds the last user events, for members that have missed them: see State.
+// history holds the latest user events. Each push/pull carries them to members that have missed
+// them.
 type history struct {
 	events []message.Event // by ascending time
 	bytes  int
-	seed   maphash.Seed // of the hashes in the window
+	seed   maphash.Seed // for the event hashes in the window
 }
 
 // maxHistory bounds the bytes of the history, which every push/pull carries. It has room for
@@ -22,7 +23,7 @@ type history struct {
 const maxHistory = 5 << 20
 
 // SendEvent sends a user event to all members, this node included. It returns false if gossip is
-// too far behind, or if events come faster than the stated rate.
+// too far behind, or if the cluster's events exceed the rate statedPackets.
 func (c *Core) SendEvent(now time.Time, e message.Event) bool {
 	if c.congested(&c.gossip.events) || c.gossip.flood.waiting(now) > c.keptDepth() {
 		return false
@@ -36,7 +37,8 @@ func (c *Core) SendEvent(now time.Time, e message.Event) bool {
 	return true
 }
 
-// UnsentEvents returns how many events of this node were in no packet yet, although there are other members.
+// UnsentEvents returns how many of this node's events have never been sent, or 0 if no other member
+// is running.
 func (c *Core) UnsentEvents() (n int) {
 	for _, b := range c.gossip.events.All() {
 		if b.Value.own && b.Transmits() == 0 && !c.nobodyListens() {
@@ -55,8 +57,9 @@ func (c *Core) handleEvent(now time.Time, b []byte) error {
 	return err
 }
 
-// acceptEvent delivers an event if it is new, and reports whether to pass it on. If a push/pull was first, that is
-// done when gossip brings the event. Otherwise the event would end here on its way through the ring.
+// acceptEvent delivers an event if it is new, and reports whether to pass it on. An event that came
+// by push/pull first is still passed on when gossip brings it, or its forwarding from member to
+// member (ring.go) would end at this node.
 func (c *Core) acceptEvent(now time.Time, e message.Event, from source) bool {
 	if !c.witness(now, &c.events.clock, e.LTime) {
 		return false
@@ -64,7 +67,7 @@ func (c *Core) acceptEvent(now time.Time, e message.Event, from source) bool {
 	h := &c.history
 	hash := maphash.Comparable(h.seed, [2]uint64{maphash.Bytes(h.seed, e.Name), maphash.Bytes(h.seed, e.Payload)})
 	fresh, passOn, tooOld := c.events.add(messageKey{e.LTime, hash, from == byPushPull})
-	if tooOld && from == byGossip { // a member that is behind has old events in each push/pull
+	if tooOld && from == byGossip { // old events are normal in a lagging member's push/pull
 		c.Drop(TooOld, "the user event "+string(e.Name))
 	}
 	if !fresh {
@@ -77,11 +80,12 @@ func (c *Core) acceptEvent(now time.Time, e message.Event, from source) bool {
 	return passOn
 }
 
-// add inserts e. It keeps the events of the last size times, and at least size events.
+// add inserts e. The history keeps the events of the last size Lamport times, and at least size
+// events, within maxHistory bytes.
 func (h *history) add(e message.Event, size int) {
 	i := sort.Search(len(h.events), func(i int) bool { return h.events[i].LTime > e.LTime })
 	if (len(h.events)-i)/2 > size {
-		return // it is far behind, and inserting it would move all the others
+		return // e is far behind, and inserting it would move all later events
 	}
 	h.events = slices.Insert(h.events, i, e)
 	h.bytes += Event{User: e}.size()

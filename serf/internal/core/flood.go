@@ -8,49 +8,62 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// flood is the way of user events when they come faster than rounds of gossip carry them. Each event then also waits
-// in every lane, which memberlist empties as fast as its member takes them. When most lanes have carried an event,
-// it leaves the queue of the rounds. So the rounds remain the way for events if the lanes stand still.
+// flood keeps user events from being lost when they come faster than the gossip rounds can carry
+// them. During a flood, each event is also put into all forwarding queues. Each of these leads to
+// one fixed member, and memberlist empties it as fast as that member accepts packets. An event
+// leaves the gossip queue only when most forwarding queues have sent it, so gossip still carries it
+// if they stall.
 type flood struct {
-	busyUntil     time.Time // until when the rounds would be busy with the events so far, floodAfter intervals from now at most
-	ends          time.Time // paid, as it was at the last event of a flood
+	// busyUntil is when gossip would finish sending the events so far. It is at most floodAfter
+	// intervals from now.
+	busyUntil     time.Time
+	ends          time.Time // end of the flood: busyUntil as of its last event
 	forwardQueues [transmit.ForwardQueues][]*broadcast
 	bytes         [transmit.ForwardQueues]int
 	ring          ring
 
-	// The last events before a flood, since the rounds have fallen behind. The rounds may have sent them into an outage.
+	// onset holds the events since gossip began to fall behind. If a flood begins, they are
+	// forwarded too, because an outage may have lost their gossip.
 	onset []*broadcast
 
-	// While the lanes are fast, rounds carry no events. They would send the newest first, and then a member of
-	// hashicorp/serf would drop all that are more than its EventBuffer older.
+	// Gossip sends no events before the time roundsRest, which is postponed while the forwarding
+	// queues keep up. Gossip would send the newest events first, and hashicorp/serf would then drop
+	// the events that are more than its EventBuffer behind those.
 	roundsRest time.Time
 
-	// When each of the last events would leave a queue that is emptied at the stated rate. All members see all events, so
-	// this queue is about as long everywhere. It tells senders to stop while the real queues are still short.
+	// drainTimes simulates a queue that is emptied at the rate statedPackets: it holds the time at
+	// which each recent event would leave. All members see all events, so this queue has about the
+	// same length everywhere. SendEvent fails when it is nearly full, while the real queues are
+	// still short.
 	drainTimes []time.Time
 }
 
 const (
-	// A flood begins when the rounds are floodAfter intervals behind, and ends when they would have caught up.
+	// A flood begins when gossip is floodAfter GossipIntervals behind, and ends when gossip would
+	// have caught up.
 	floodAfter = 10
 
-	// maxOnset leaves room in the EventBuffer of a member of hashicorp/serf, which would take older events for too old.
+	// maxOnset bounds onset to less than the EventBuffer of hashicorp/serf, which would drop
+	// earlier events as too old.
 	maxOnset = DefaultBuffer * 3 / 4
 
-	// Each packet of events that most lanes have carried lets the rounds rest for half an interval, up to restIntervals from now.
+	// Each packet of events that most forwarding queues have sent postpones roundsRest by half a
+	// GossipInterval, up to restIntervals from now.
 	restIntervals = 2
 
-	// statedPackets is the stated rate, in full packets of events in each GossipInterval: 90 a second by default.
-	// Lanes are a third faster, so that they can catch up.
-	// UserEvent returns ErrBacklog if all members together are nearly MaxQueueDepth events beyond
-	// this rate.
+	// statedPackets is the documented event rate, in full packets per GossipInterval: 90 a second
+	// by default. Forwarding queues are a third faster, so that they can catch up. UserEvent
+	// returns ErrBacklog if all members together are nearly MaxQueueDepth events ahead of this
+	// rate.
 	statedPackets = 18
 
-	// A packet has about packetOverhead bytes besides its messages, and each message has messageOverhead more than its length.
+	// A packet has about packetOverhead bytes besides its messages, and each message has
+	// messageOverhead more than its length.
 	packetOverhead, messageOverhead = 64, 3
 )
 
-// queueEvent passes on a user event.
+// queueEvent queues a user event for gossip, and during a flood also for forwarding. It starts a
+// flood if gossip is too far behind.
 func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 	flood := &c.gossip.flood
 	events := &c.gossip.events
@@ -81,7 +94,8 @@ func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 		flood.onset = nil
 	default:
 		flood.onset = append(flood.onset[max(0, len(flood.onset)+1-maxOnset):], b)
-		// A node that is cut off sees few events, but the flood may go on, and the rounds would reach nobody.
+		// Keep forwarding while the ring's packets go unacknowledged. A node that is cut off sees
+		// few events although the flood may continue, and its gossip would reach nobody.
 		if sent, ok := flood.ring.oldest(); ok && now.Sub(sent) > c.p.GossipInterval && now.Sub(flood.ends) < sweepInterval {
 			c.addToForwardQueues(b)
 		}
@@ -89,7 +103,7 @@ func (c *Core) queueEvent(now time.Time, msg []byte) *broadcast {
 	return b
 }
 
-// forgetOnset empties onset if the rounds have caught up.
+// forgetOnset empties onset if gossip has caught up.
 func (f *flood) forgetOnset(now time.Time) {
 	if !f.busyUntil.After(now) {
 		f.onset = nil
@@ -103,12 +117,12 @@ func (c *Core) packetShare(msg []byte) time.Duration {
 	return c.p.GossipInterval * time.Duration(max(1, size/room)) / time.Duration(max(1, room/size))
 }
 
-// extend returns the time that is d after until or now, whichever is later, but at most limit from now.
+// extend adds d to the later of until and now. The result is at most limit from now.
 func extend(until, now time.Time, d, limit time.Duration) time.Time {
 	return now.Add(min(max(0, until.Sub(now))+d, limit))
 }
 
-// waiting returns the length of the queue that is emptied at the stated rate.
+// waiting returns the length of the simulated queue in drainTimes.
 func (f *flood) waiting(now time.Time) int {
 	for len(f.drainTimes) > 0 && !f.drainTimes[0].After(now) {
 		f.drainTimes = f.drainTimes[1:]
@@ -116,7 +130,7 @@ func (f *flood) waiting(now time.Time) int {
 	return len(f.drainTimes)
 }
 
-// addToForwardQueues puts b into each lane. A full lane drops its oldest event.
+// addToForwardQueues puts b into each forwarding queue. A full queue drops its oldest event.
 func (c *Core) addToForwardQueues(b *broadcast) {
 	f := &c.gossip.flood
 	if b.Value.inForwardQueues {
@@ -135,18 +149,19 @@ func (c *Core) addToForwardQueues(b *broadcast) {
 	}
 }
 
-// trimForwardQueue drops the oldest events of a lane, until at most keep are left.
+// trimForwardQueue drops the oldest events of a forwarding queue, until at most keep are left.
 func (c *Core) trimForwardQueue(forwardQueue, keep int) {
 	for f := &c.gossip.flood; len(f.forwardQueues[forwardQueue]) > max(0, keep); {
 		if b := f.pop(forwardQueue); forwardQueue == transmit.Ring && f.ring.used {
 			c.Drop(QueueFull, "a user event that the next member has not confirmed")
-		} else if b.Value.carried > transmit.ForwardQueues/2 { // otherwise the rounds answer for it
+		} else if b.Value.carried > transmit.ForwardQueues/2 { // otherwise gossip still sends b
 			c.Drop(QueueFull, "a user event for a member that takes them too slowly")
 		}
 	}
 }
 
-// clearStalledForwardQueues empties the lanes in which events still wait long after the flood, so that the node can rest.
+// clearStalledForwardQueues drops the events that still wait for forwarding long after a flood, so
+// that the node can become idle.
 func (c *Core) clearStalledForwardQueues(now time.Time) {
 	if f := &c.gossip.flood; now.Sub(f.ends) >= sweepInterval {
 		f.takeBack(len(f.ring.packets))
@@ -166,8 +181,9 @@ func (f *flood) pop(forwardQueue int) *broadcast {
 	return b
 }
 
-// TakeForwarded is Broadcasts for one lane. seq is the number of the packet's ping. Only the ring
-// takes the events that the rounds have sent often enough meanwhile, because the rounds may have reached nobody.
+// TakeForwarded returns the oldest events of one forwarding queue, for a packet with room bytes.
+// seq is the sequence number of the packet's ping. Events that gossip has sent often enough
+// meanwhile are skipped, except in the ring, because gossip may have reached nobody.
 func (c *Core) TakeForwarded(now time.Time, forwardQueue int, seq uint32, overhead, room int) (msgs [][]byte) {
 	f := &c.gossip.flood
 	q := &c.gossip.events

@@ -9,10 +9,12 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Memberlist hides a member that flaps, loses most packets or has not answered yet. Here such a member is failed or
-// unknown, so that programs give it no work. But it runs, so messages must reach it.
+// Memberlist hides a member that flaps, loses most packets or has not answered yet. This package
+// shows such a member as failed, or not at all, so that programs give it no work. But the member is
+// running, so messages must still reach it.
 
-// HandleRecord takes the new record of a member, hidden or not. It comes before the event for the same change, if there is one.
+// HandleRecord handles a member's changed record from memberlist, even if the member is hidden. If
+// the change also causes an event, HandleRecord is called first.
 func (c *Core) HandleRecord(now time.Time, n *Node) {
 	if n.Gone() {
 		delete(c.running, n.Name)
@@ -28,13 +30,13 @@ func (c *Core) HandleRecord(now time.Time, n *Node) {
 		return
 	}
 	m.Node = n
-	if m.hasLeft { // its intent may be lost
+	if m.hasLeft { // do not wait for the leave intent, which may be lost
 		m.Status = Left
 		c.report(now, Change{Kind: KindLeave, Member: m.Member})
 	}
 }
 
-// IsHidden reports whether the member with that name runs, but is not live.
+// IsHidden reports whether the named member is running, although memberlist does not list it.
 func (c *Core) IsHidden(name string) bool {
 	m, _ := c.Member(name)
 	return c.running[name] != nil && !m.Live() && name != c.p.Name

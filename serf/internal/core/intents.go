@@ -10,23 +10,27 @@ import (
 )
 
 // An intent says that a member joins or leaves on purpose. The intent with the highest Lamport time
-// counts. Any member may send a leave intent about another one, which refutes it if it lives.
+// wins. Any member may send a leave intent about another member, which refutes it if it is running.
+//
+// A push/pull does not carry the time of a leave intent, so NewMerge guesses it. Such a leave is
+// called guessed.
 
-// earlyIntent is the newest intent about a name that is no member.
+// earlyIntent is the newest intent about a node that is not a member, or not yet.
 type earlyIntent struct {
 	time           uint64
 	leave, guessed bool
-	expires        time.Time // then it is no longer applied
-	lastSeen       time.Time // when the last copy came; it is remembered while more may come
+	expires        time.Time // the intent is not applied after this time
+	lastSeen       time.Time // when the last copy arrived; the entry stays while more may come
 }
 
 const (
-	// maxEarlyIntents bounds the unknown names. Intents about further ones are dropped. If they
-	// replaced older ones, those would be new again, and would circulate for ever.
+	// maxEarlyIntents bounds Core.early. When that is full, intents about new names are dropped.
+	// Evicting older intents instead would make their copies look new, and circulate forever.
 	maxEarlyIntents = 8192
 
-	// leavingGrace is how much longer than LeaveTime a live member can be leaving. It covers the
-	// detection of a member that was forced to leave just after it had failed.
+	// A live member stays in the status Leaving for at most LeaveTime plus leavingGrace. If a
+	// member is forced to leave just after it has crashed, the grace gives memberlist time to
+	// detect the crash.
 	leavingGrace = 30 * time.Second
 )
 
@@ -34,8 +38,8 @@ const (
 type source int
 
 const (
-	byGossip   source = iota // or from this node
-	byPushPull               // the time of a leave is a guess then: see NewMerge
+	byGossip   source = iota // also used for this node's own messages
+	byPushPull               // the time of a leave is then guessed by NewMerge
 )
 
 func (c *Core) handleIntent(now time.Time, b []byte) error {
@@ -47,7 +51,7 @@ func (c *Core) handleIntent(now time.Time, b []byte) error {
 	return err
 }
 
-// applyIntent applies an intent, and reports whether it is new to others.
+// applyIntent applies an intent, and reports whether it should be gossiped.
 func (c *Core) applyIntent(now time.Time, in message.Intent, from source) bool {
 	if !c.witness(now, &c.memberClock, in.LTime) {
 		return false
@@ -61,8 +65,8 @@ func (c *Core) applyIntent(now time.Time, in message.Intent, from source) bool {
 		c.checkOwnStatus(now, m, in)
 		return false
 	}
-	// At equal times, an intent from gossip replaces a guessed leave. A repeated guess counts only for a
-	// failed member, and marks it as left.
+	// At equal times, an intent from gossip replaces a guessed leave. The same guess again applies
+	// only if the member has failed since, and marks it as left.
 	guessAboutFailed := guessed && m.Status == Failed
 	winsTie := m.guessed && (from == byGossip || guessAboutFailed)
 	losesTie := in.LTime == m.statusTime && !winsTie
@@ -105,12 +109,13 @@ func (c *Core) applyLeave(now time.Time, m *member, prune bool) {
 
 func (m *member) onTimer(c *Core, now time.Time) { c.departureDue(now, m) }
 
-// departureDue ends the departure of m, or sets its timer. A live member is never pruned.
+// departureDue advances the departure of m: it makes m alive again, erases it, or sets the timer
+// for the next deadline. A live member is never pruned.
 func (c *Core) departureDue(now time.Time, m *member) {
 	switch d := m.departure; {
 	case m.Live() && now.Before(d.expires):
 		c.timers.Set(now, &d.timer, d.expires)
-	case m.Live(): // its refutation was lost, or the intent belongs to an earlier process
+	case m.Live(): // m's refutation was lost, or the intent was about an earlier process
 		m.Status = Alive
 		c.endDeparture(m)
 	case d.pruneAt.IsZero():
@@ -132,7 +137,8 @@ func (c *Core) endDeparture(m *member) {
 // keepEarlyIntent remembers an intent about an unknown name, and reports whether it is new.
 func (c *Core) keepEarlyIntent(now time.Time, in message.Intent, guessed bool) bool {
 	old, known := c.early[in.Node]
-	losesTie := in.LTime == old.time && (guessed || !old.guessed) // only a real intent wins, and only over a guess
+	// At equal times, the new intent wins only if it is real and the old one was guessed.
+	losesTie := in.LTime == old.time && (guessed || !old.guessed)
 	switch {
 	case known && (in.LTime < old.time || losesTie):
 		old.lastSeen = now
@@ -146,14 +152,16 @@ func (c *Core) keepEarlyIntent(now time.Time, in message.Intent, guessed bool) b
 		return false
 	}
 	c.early[in.Node] = earlyIntent{in.LTime, in.Leave, guessed, now.Add(c.p.IntentTimeout), now}
-	if in.Leave && (!guessed || c.Reconnects(in.Node)) { // a push/pull may name thousands that have left
+	// Do not call abandon for a guessed leave of a node that is not being dialed, because a
+	// push/pull may list thousands of those.
+	if in.Leave && (!guessed || c.Reconnects(in.Node)) {
 		c.abandon(in.Node)
 	}
 	return true
 }
 
-// applyEarlyIntent applies what is remembered about m, which has just joined. If only a push/pull has
-// said that m had left, that was an earlier process.
+// applyEarlyIntent applies the remembered intent about m, which has just joined. It ignores a
+// guessed leave, which must be about an earlier process of m.
 func (c *Core) applyEarlyIntent(now time.Time, m *member) {
 	e, known := c.early[m.Name]
 	delete(c.early, m.Name)
@@ -166,12 +174,14 @@ func (c *Core) applyEarlyIntent(now time.Time, m *member) {
 	}
 }
 
-// checkOwnStatus sends a new join intent if a push/pull shows that the last one does not count everywhere.
-// A member of hashicorp/serf that has guessed a leave lists this node as leaving until a later intent comes.
-// Its state does not show that status, only a time that this node has never sent.
+// checkOwnStatus sends a new join intent if a push/pull shows that some member has not accepted the
+// last one. A hashicorp/serf member may have guessed that this node has left, and then lists it as
+// leaving until a later intent arrives. The only sign in its push/pull is a Lamport time for this
+// node that this node has never sent.
 //
-// The first answer has the next Lamport time, as in Serf, so a guess can equal it. One that skips
-// returnLead times follows: at the end of a Join, or when a push/pull has the time of the first.
+// The first new intent takes the next Lamport time, as in hashicorp/serf. The guess may have that
+// same time, and the intent is then ignored. So a second intent skips ahead by returnLead. It is
+// sent at the end of a Join, or when a push/pull shows the time of the first.
 func (c *Core) checkOwnStatus(now time.Time, self *member, in message.Intent) {
 	j := &c.joining
 	onlyFirstAnswerSent := j.returned && !j.skipped
@@ -183,9 +193,10 @@ func (c *Core) checkOwnStatus(now time.Time, self *member, in message.Intent) {
 	}
 }
 
-// returnLead is how many Lamport times the join intent of a returned node skips. Members of hashicorp/serf
-// raise the time of an earlier leave by one with each push/pull. If that guess equalled the time
-// of the join intent, they would drop the intent, and checkOwnStatus could not notice.
+// returnLead is how far the Lamport time of a join intent skips ahead after this node has returned.
+// hashicorp/serf raises the guessed time of an earlier leave by one with each push/pull. If the
+// guess reached the time of the join intent, hashicorp/serf would drop the intent, and
+// checkOwnStatus could not notice that.
 const returnLead = 1024
 
 // announce sends a join intent, unless this node is leaving.
@@ -200,8 +211,8 @@ func (c *Core) announce(now time.Time) {
 	c.sendIntent(now, message.Intent{Node: c.p.Name})
 }
 
-// directLeaveTargets is how many members get this node's leave directly too, because a member of
-// hashicorp/serf that gossip misses reports a failure.
+// directLeaveTargets is how many members also get this node's leave intent directly, because a
+// hashicorp/serf member that misses the gossip reports a failure.
 const directLeaveTargets = 64
 
 // Leave tells all members that this node leaves.
@@ -217,8 +228,9 @@ func (c *Core) Leave(now time.Time) Ticket {
 	return c.await(now, b)
 }
 
-// ForceLeave tells all members that another one has left. The caller waits only if another member is
-// alive, as in hashicorp/serf. Leaving members get the intent in any case, so that they can refute it.
+// ForceLeave tells all members that another member has left. As in hashicorp/serf, it returns a
+// ticket to wait for only if some other member is alive. The intent is queued in any case, so that
+// a leaving member can refute it.
 func (c *Core) ForceLeave(now time.Time, name string, prune bool) Ticket {
 	if name == c.p.Name || len(name) > swim.MaxNameLen {
 		return 0

@@ -9,10 +9,10 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Status is the state of a member. Memberlist decides whether a member is there. Intents only say
-// whether it goes on purpose.
+// Status is the state of a member. Memberlist decides whether a member is present. Intents (Serf's
+// join and leave messages) only say whether it leaves on purpose.
 //
-//	       ┌─ join intent, or time ─┐
+//	       ┌ join intent or timeout ┐
 //	       ▼                        │
 //	──► alive ── leave intent ──► leaving
 //	       │                        │          memberlist: gone
@@ -32,7 +32,7 @@ const (
 type Member struct {
 	*Node
 	Status Status
-	GoneAt time.Time // of a member that has failed or left
+	GoneAt time.Time // when the member failed or left
 }
 
 // Live reports whether memberlist lists the member.
@@ -40,15 +40,15 @@ func (m Member) Live() bool { return m.Status == Alive || m.Status == Leaving }
 
 type member struct {
 	Member
-	statusTime uint64     // of the last intent about the member
-	guessed    bool       // that intent is a leave whose time a push/pull has guessed
-	hasLeft    bool       // by memberlist's newest record, which may be ahead of the events
-	departure  *departure // while it is leaving, or waits to be pruned
+	statusTime uint64     // Lamport time of the member's last join or leave intent
+	guessed    bool       // that intent is a leave from a push/pull, so its time is a guess
+	hasLeft    bool       // memberlist has the member as left; NotifyLeave may still follow
+	departure  *departure // set while the member is leaving, or waits to be pruned
 }
 
 type departure struct {
-	expires time.Time // then a member that is still there is alive again
-	pruneAt time.Time // from then on it is erased if it has left; zero without a prune
+	expires time.Time // a member that is still live at this time becomes alive again
+	pruneAt time.Time // when to erase the member if it has left; zero without a prune
 	timer   deadline.Item[timerHandler]
 }
 
@@ -69,18 +69,19 @@ const (
 type Change struct {
 	Kind     Kind
 	Member   Member
-	New      bool      // it joins, and was unknown
+	New      bool      // the joining member was unknown
 	Forced   bool      // an intent has made a failed member leave, or has pruned a member
-	FailedAt time.Time // if it joins after a failure
+	FailedAt time.Time // when the joining member had failed, or zero
 }
 
-// maxGone bounds the failed and left members, unless the cluster has had more live ones.
+// maxGone bounds the failed and left members. If the cluster has ever had more live members, that
+// number is the bound.
 const maxGone = 4096
 
 // HandleJoin handles NotifyJoin of memberlist.
 func (c *Core) HandleJoin(now time.Time, n *Node) {
 	if c.alone() && c.gossip.events.Len() > 0 {
-		c.fx.Gossip = true // the events have waited for a first receiver: see Backlog
+		c.fx.Gossip = true // events queued while this node was alone can now be sent
 	}
 	m, known := c.members[n.Name]
 	if !known {
@@ -103,7 +104,8 @@ func (c *Core) HandleJoin(now time.Time, n *Node) {
 	c.sendHeldReplies(now, n.Name)
 }
 
-// HandleUpdate handles NotifyUpdate. A call that changes nothing reports a refutation, which is no event here.
+// HandleUpdate handles NotifyUpdate. Memberlist also calls that for a refutation, which changes
+// neither tags nor address and causes no event here.
 func (c *Core) HandleUpdate(now time.Time, n *Node) {
 	m := c.members[n.Name]
 	if m == nil {
@@ -116,8 +118,8 @@ func (c *Core) HandleUpdate(now time.Time, n *Node) {
 	}
 }
 
-// HandleLeave handles NotifyLeave. A member that has sent memberlist's leave message has left, even if
-// its intent has not arrived.
+// HandleLeave handles NotifyLeave. A member that has sent memberlist's leave message has left, even
+// if its intent has not arrived.
 func (c *Core) HandleLeave(now time.Time, n *Node) {
 	m := c.members[n.Name]
 	if m == nil || !m.Live() {
@@ -128,7 +130,7 @@ func (c *Core) HandleLeave(now time.Time, n *Node) {
 	announcedLeave := m.Status == Leaving && !m.guessed
 	if n.State == swim.Left || m.hasLeft || announcedLeave {
 		m.Status = Left
-		if n.State != swim.Left { // then memberlist looks for it
+		if n.State != swim.Left { // memberlist saw a failure, and would try to reconnect
 			c.fx.Abandoned = append(c.fx.Abandoned, m.Name)
 		}
 		c.report(now, Change{Kind: KindLeave, Member: m.Member})
@@ -145,15 +147,15 @@ func (c *Core) HandleLeave(now time.Time, n *Node) {
 	c.checkWaits(now)
 }
 
-// Reap erases a member that Gone has returned, unless it has changed since.
+// Reap erases a member that Gone or Stopped has returned, unless it has changed since.
 func (c *Core) Reap(now time.Time, was Member) {
 	if m := c.members[was.Name]; m != nil && m.Member == was {
 		c.erase(now, m, false)
 	}
 }
 
-// erase forgets a member that is gone. Its status time stays for a while, so that copies of its
-// last intent are not passed on again.
+// erase forgets a member that is gone. The time of its last intent is kept for a while, so that
+// copies of that intent are not gossiped again.
 func (c *Core) erase(now time.Time, m *member, pruned bool) {
 	delete(c.members, m.Name)
 	c.order = without(c.order, m)
@@ -214,8 +216,8 @@ func (c *Core) alone() bool {
 	return c.NumLive() == 0 || onlySelf
 }
 
-// memberAt returns the member that has this name and this address, or nil. Old versions of Serf send no
-// name. Then the address is enough.
+// memberAt returns the member that has this name and this address, or nil. Old versions of Serf
+// send no name, and then only the address must match.
 func (c *Core) memberAt(name string, ip net.IP, port uint16) *member {
 	matches := func(m *member) bool {
 		return m != nil && m.Port == port && m.Addr.Equal(ip)
@@ -233,7 +235,8 @@ func (c *Core) memberAt(name string, ip net.IP, port uint16) *member {
 	return nil
 }
 
-// askerAt is memberAt, but also finds a hidden member that is unknown here or has moved.
+// askerAt finds the sender of a query. It is like memberAt, but also finds a hidden member that is
+// not in c.members or has changed its address.
 func (c *Core) askerAt(name string, ip net.IP, port uint16) *member {
 	if m := c.memberAt(name, ip, port); m != nil {
 		return m

@@ -10,30 +10,33 @@ import (
 )
 
 // A query travels by gossip, but each reply is a single packet, which may be lost. So this node
-// reminds the members whose reply is missing, and they send it again:
+// sends reminders to the members whose reply is missing, and they send it again:
 //
 //	query  early   reminders                         deadline
 //	├─┬┬┬┬┬┬┬┼────────┼────────┼────────┼────────────────┤
 //
-// Early reminders begin when half of the members have answered, and the answers have stopped. If the first two bring no
-// answer, the others are silent on purpose or slow. Then these two take the place of the second and the third reminder.
+// Early reminders begin when half of the members have answered and the answers have stopped. If two
+// early reminders bring no answer, the remaining members are slow or silent on purpose. These two
+// then replace the second and third regular reminder.
 //
-// A reminder is a query with another ID that matches no member and is not passed on. So members that
+// A reminder is a query with another ID that matches no member and is not gossiped. So members that
 // do not know FlagReminder ignore it, and a member that has restarted does not run the query twice.
 const (
 	reminders   = 4
 	reminderBit = 1 << 31 // is set in the ID of a reminder; queries have IDs of 31 bits
 
-	// reminderIntervals is the longest time between reminders, in GossipIntervals.
+	// reminderIntervals is the longest wait before a missing reply is asked for again, in
+	// GossipIntervals.
 	reminderIntervals = 5
 
-	// In the first pause this node looks earlyChecks times whether an early reminder is due.
+	// Before the first regular reminder, this node checks earlyChecks times whether an early one is
+	// due.
 	earlyChecks = 10
 
 	// maxReminded bounds the packets of one round of reminders.
 	maxReminded = 256
 
-	// MaxUnexpected bounds the names that reply although they were no members when the query began.
+	// MaxUnexpected is how many nodes may reply to a query besides the expected ones.
 	MaxUnexpected = 256
 )
 
@@ -49,27 +52,27 @@ type Reply struct {
 	From      string
 	Ack       bool
 	Payload   []byte
-	Duplicate bool // the member has sent it before
+	Duplicate bool // the member has sent this reply before
 }
 
-// openQuery is a query of this node.
+// openQuery is a query of this node that still collects replies.
 type openQuery struct {
 	id                      QueryID
 	deadline                time.Time
 	interval                time.Duration
-	nextCheck               int // the number of the next call of onTimer, in tenths of a pause
-	early                   int // rounds of early reminders so far
+	nextCheck               int // time of the next onTimer, in tenths of interval
+	early                   int // rounds of reminders sent before the first regular one
 	answers, answersAtCheck int
 	lossy                   bool // an answer has followed an early reminder
 	expected                []string
 	wantsAck                bool
 	acked                   map[string]bool
-	answered                map[string]bool // has a key for each name that may reply
+	answered                map[string]bool // false while a node's answer is missing
 	timer                   deadline.Item[timerHandler]
 }
 
 // SendQuery sends a query to all members, this node included, and sets its LTime and ID. expected
-// are the members that match its filters. ok is false if gossip is too far behind.
+// lists the members that match its filters. ok is false if gossip is too far behind.
 func (c *Core) SendQuery(now time.Time, q message.Query, expected []string) (id QueryID, ok bool) {
 	if c.congested(&c.gossip.queries) {
 		return id, false

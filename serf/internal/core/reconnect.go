@@ -9,14 +9,15 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// Memberlist heals partitions by itself for some days. This file adds Serf's search, which has no end:
-// for failed members, also those that have restarted alone, and for the members of the snapshot.
-// An address may belong to another cluster by now, so the shell reads the table there first: see Recognize.
+// Memberlist heals partitions by itself, but gives up after some days. This file adds Serf's
+// reconnect, which has no time limit. It dials failed members, including those that have restarted
+// alone, and the members in the snapshot. An address may belong to another cluster by now, so
+// before it joins, the shell reads the member list there and passes it to Recognize.
 //
-// Any holder of the key can make a failed member count as left. That ends the search for the
-// member, even if Join was given its address.
+// Any holder of the key can mark a failed member as left. That ends the attempts to reconnect to
+// it, even if Join was given its address.
 
-// Contact is where a member was.
+// Contact is the name and last known address of a member.
 type Contact struct {
 	Name, Addr string
 }
@@ -34,42 +35,44 @@ type search struct {
 	reconnect deadline.Item[timerHandler]
 
 	previous    map[string]string // addresses of the snapshot's members that have not been seen yet
-	untried     []string          // their names that this pass has not dialed
+	untried     []string          // names in previous that were not dialed yet in this pass
 	awaited     map[string]string // the part of previous to which no dial has failed yet
 	rejoin      deadline.Item[timerHandler]
 	rejoinDelay time.Duration
-	arrivedAt   time.Time // when the last join was answered that this node began before joinedAt
+	arrivedAt   time.Time // end of the last join that this node began before joinedAt
 	joinedAt    time.Time // when this node first had another member
 }
 
 const (
 	maxReaped = 32
 
-	// The whole cluster tries one reaped member in reapedIntervals ReconnectIntervals.
+	// The whole cluster dials one reaped member every reapedIntervals ReconnectIntervals.
 	reapedIntervals = 10
 
-	// rejoinDials is how many members of the snapshot are tried together.
+	// rejoinDials is how many members of the snapshot are dialed at once.
 	rejoinDials = 3
 
-	// rejoinTime is how long this node tries the members of the snapshot after it has found one. Nodes
-	// that restart together may first find each other in pairs.
+	// rejoinTime is how long this node keeps dialing the snapshot's members after it has found one,
+	// because nodes that restart together may first find each other in pairs.
 	rejoinTime = 10 * time.Minute
 
-	// maxRejoinDelay is the longest pause between these attempts.
+	// maxRejoinDelay is the longest delay between these attempts.
 	maxRejoinDelay = 30 * time.Second
 
-	// Up to that limit, each attempt lengthens the pause by pause/rejoinDelayDivisor.
+	// Each attempt lengthens the delay by 1/rejoinDelayDivisor, up to maxRejoinDelay.
 	rejoinDelayDivisor = 4
 
-	// A table with enoughKnown known members belongs to this cluster, even if most of its members are unknown.
+	// A dialed node belongs to this cluster if it lists enoughKnown members that this node knows,
+	// even if most of its members are unknown.
 	enoughKnown = 8
 
-	// newMemberTime is how long after its first join this node gives way to a member that has its name.
+	// newMemberTime is how long after its first join this node still shuts down if another member
+	// has its name.
 	newMemberTime = time.Minute
 )
 
-// reconnect tries a member that has failed recently, and an older one. All members together try each one
-// about once in an interval, if there are enough of them.
+// reconnect may dial a recently failed member, an older one and a reaped one. The probabilities are
+// such that a large enough cluster dials each failed member about once per ReconnectInterval.
 func (c *Core) reconnect(now time.Time) {
 	s := &c.search
 	c.timers.Set(now, &s.reconnect, now.Add(c.p.ReconnectInterval))
@@ -91,8 +94,9 @@ func (s *search) rememberReaped(n *Node) {
 	s.reaped = append(s.reaped[max(0, len(s.reaped)+1-maxReaped):], contactOf(n))
 }
 
-// Rejoin begins to look for the members of the snapshot. It owns both maps from now on.
-// The failed ones count only if no other was alive: then this node was probably the one that was cut off.
+// Rejoin starts dialing the members of the snapshot, and takes ownership of both maps. It dials the
+// failed members only if no other member was alive, because then this node was probably the one
+// that was cut off.
 func (c *Core) Rejoin(now time.Time, previous, failed map[string]string) {
 	delete(previous, c.p.Name)
 	if len(previous) == 0 {
@@ -130,7 +134,8 @@ func (c *Core) rejoin(now time.Time) {
 	c.timers.Set(now, &s.rejoin, now.Add(s.rejoinDelay))
 }
 
-// DialFailed makes a lone node try the next member of its snapshot at once, because most addresses may be stale.
+// DialFailed makes a lone node try the next member of its snapshot at once, because most addresses
+// may be stale.
 func (c *Core) DialFailed(name string) {
 	if !c.alone() || c.leaving {
 		return
@@ -154,7 +159,7 @@ func (c *Core) dialUntried() {
 	}
 }
 
-// found ends the search for a member that has joined.
+// found stops reconnecting to a member that has joined.
 func (c *Core) found(now time.Time, name string) {
 	c.search.forget(name)
 	if c.search.joinedAt.IsZero() && name != c.p.Name {
@@ -163,7 +168,8 @@ func (c *Core) found(now time.Time, name string) {
 	}
 }
 
-// abandon ends the search for a name that is no member, also in the Memberlist, which remembers more names.
+// abandon stops reconnecting to a node that is not a member. It also stops the Memberlist, which
+// remembers more names than the Core.
 func (c *Core) abandon(name string) {
 	c.search.forget(name)
 	c.fx.Abandoned = append(c.fx.Abandoned, name)
@@ -175,12 +181,13 @@ func (s *search) forget(name string) {
 	delete(s.awaited, name)
 }
 
-// Reconnects reports whether this node looks for a name that is no member.
+// Reconnects reports whether this node still dials name as a reaped member or a member of the
+// snapshot.
 func (c *Core) Reconnects(name string) bool {
 	return c.search.previous[name] != "" || slices.ContainsFunc(c.search.reaped, func(r Contact) bool { return r.Name == name })
 }
 
-// Joined says that a join which this node has begun at that time was answered.
+// Joined records the success of a join that this node started at began, and sends a join intent.
 func (c *Core) Joined(now, began time.Time) {
 	if s := &c.search; s.joinedAt.IsZero() || !s.joinedAt.Before(began) {
 		s.arrivedAt = now
@@ -188,8 +195,8 @@ func (c *Core) Joined(now, began time.Time) {
 	c.announce(now)
 }
 
-// WasNewMember reports whether this node had just come to its first cluster at that time. A node
-// that others have joined is no newcomer.
+// WasNewMember reports whether, at the given time, this node had recently joined its first cluster.
+// It is false if other nodes joined this node instead.
 func (c *Core) WasNewMember(at time.Time) bool {
 	s := &c.search
 	return at.Sub(s.arrivedAt) < newMemberTime && !s.joinedAt.After(s.arrivedAt)
@@ -199,13 +206,14 @@ func (c *Core) WasNewMember(at time.Time) bool {
 type Recognition int
 
 const (
-	Absent       Recognition = iota // a node with another name
-	OtherCluster                    // a node with the name, among members that are mostly unknown here
-	Recognized                      // a node with the name, alone or among members of this cluster
+	Absent       Recognition = iota // the node is not alive there, or this node is leaving
+	OtherCluster                    // the node is there, but most of its members are unknown here
+	Recognized                      // the node is there, alone or with members of this cluster
 )
 
-// Recognize judges the table of the node that was dialed. A node that has restarted and found no
-// member yet trusts the name alone.
+// Recognize decides from the dialed node's member list whether that node belongs to this cluster.
+// If this node has restarted and found no member yet, a name and address from its snapshot are
+// enough.
 func (c *Core) Recognize(dialed Contact, table []*Node) Recognition {
 	s := &c.search
 	there := false

@@ -9,13 +9,15 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// A short outage of this node's link can take all transmissions of its own event or query. Otherwise gossip soon brings
-// the message back. So a message that has not returned is queued once more.
+// A short outage of this node's link can lose all transmissions of its own event or query.
+// Normally, other members soon gossip the message back to this node. So a message that has not come
+// back is queued once more.
 
-// maxUnreturned bounds the messages that wait for their return. Lanes repair a flood.
+// maxUnreturned bounds the tracked messages. In a flood, the forwarding queues repair losses
+// instead.
 const maxUnreturned = 32
 
-// unreturned holds the messages of this node that no other member has sent to it, the oldest first.
+// unreturned holds this node's messages that no member has gossiped back yet, the oldest first.
 type unreturned struct {
 	messages []ownMessage
 	timer    deadline.Item[timerHandler]
@@ -27,7 +29,7 @@ type ownMessage struct {
 	sent  time.Time
 }
 
-// awaitReturn follows the queueing of a message of this node.
+// awaitReturn starts tracking a message that this node has just queued.
 func (c *Core) awaitReturn(now time.Time, q *queue, msg []byte, expires time.Time) {
 	u := &c.gossip.unreturned
 	if len(u.messages) == maxUnreturned || c.nobodyListens() {
@@ -45,7 +47,8 @@ func (u *unreturned) markReturned(msg []byte) {
 	u.messages = slices.DeleteFunc(u.messages, func(own ownMessage) bool { return bytes.Equal(own.msg, msg) })
 }
 
-// repeatUnreturned queues the messages that are due, unless gossip is behind and may not have sent them yet.
+// repeatUnreturned queues again the messages that have not come back in time, unless gossip is
+// behind and may not have sent them yet.
 func (c *Core) repeatUnreturned(now time.Time) {
 	u := &c.gossip.unreturned
 	for len(u.messages) > 0 && !c.repeatDue(u.messages[0]).After(now) {

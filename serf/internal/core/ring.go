@@ -7,17 +7,19 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// ring is what the lane transmit.Ring has sent, and its member has not confirmed.
+// ring holds the unacknowledged packets of the forwarding queue transmit.Ring.
 //
-// Seven lanes outweigh the loss of single packets, but an outage takes all seven copies of an event. So one lane sends
-// again what is lost. One is enough, because it leads through all members: if one member has an event and another
-// lacks it, then some member has it whose next member lacks it. That one then passes it on in all its lanes.
+// Seven forwarding queues make up for the loss of single packets, but an outage loses all seven
+// copies of an event. So one queue, the ring, resends what was lost. One is enough, because it
+// links all members in a circle: if some have an event and others lack it, then some member has it
+// whose successor lacks it. The successor gets it, and passes it on in all its own queues.
 //
-// Each packet begins with a ping. A packet is lost if it has no ack when a later one has. There is always
-// a later one, because Backlog asks for packets, even empty ones, as long as an event is not confirmed.
+// Each packet begins with a ping. A packet without an ack is lost once a later one has its ack.
+// There is always a later one, because Backlog asks for packets, even empty ones, while an event is
+// unacknowledged.
 type ring struct {
 	packets []ringPacket // the oldest first
-	used    bool         // memberlist has taken a packet; it never does with a NodeSelection
+	used    bool         // memberlist has taken a packet; never true with a NodeSelection
 }
 
 type ringPacket struct {
@@ -27,11 +29,13 @@ type ringPacket struct {
 }
 
 const (
-	// The ring holds ringFactor times as many events as other queues, because it must last for an outage and for the
-	// time in which the lanes start again. By default that is 16,384, as many as a window remembers.
+	// The ring holds ringFactor times as many events as other queues, because it must last through
+	// an outage and until the forwarding queues are up to speed again. By default that is 16,384
+	// events, as many as a window remembers.
 	ringFactor = 4
 
-	// maxRingPackets is more than memberlist sends without an ack, unless a member stays silent.
+	// maxRingPackets bounds the unacknowledged packets. Memberlist reaches it only if a member
+	// stays silent.
 	maxRingPackets = 64
 )
 
@@ -52,7 +56,8 @@ func (f *flood) sentInRing(p ringPacket) {
 	f.ring.used = true
 }
 
-// takeBack puts the events of the n oldest packets at the head of the lane.
+// takeBack puts the events of the n oldest packets back at the head of the ring's queue, to be sent
+// again.
 func (f *flood) takeBack(n int) {
 	if n <= 0 {
 		return
@@ -69,7 +74,9 @@ func (f *flood) takeBack(n int) {
 	f.ring.packets = slices.Delete(f.ring.packets, 0, n)
 }
 
-// ForwardAcks handles the numbers of acks. It takes them together, because packets of one moment overtake each other.
+// ForwardAcks handles the sequence numbers of received acks, and queues again the events of earlier
+// packets that have no ack. It takes several acks at once, because packets that are sent together
+// can overtake each other.
 func (c *Core) ForwardAcks(seqs []uint32) {
 	f := &c.gossip.flood
 	last := -1

@@ -2,24 +2,25 @@ package core
 
 import "time"
 
-// A query can wait for hours in the socket of a frozen process. If that process passed the query on
-// when it resumes, processes that have started meanwhile would run it, and might return to an old
-// key. A query has no timestamp. So one that is read just after a silence counts as being as old as
-// the silence. This node still runs it.
+// A query can wait for hours in the socket of a frozen process. If that process gossiped the query
+// when it resumes, processes that have started meanwhile would run it, and might for example switch
+// back to an old key. Queries have no timestamp, so a query that is read just after a silence is
+// assumed to be as old as the silence. This node still runs it, but does not gossip it if it has
+// expired.
 //
-// A silence is over 10 s without a packet (WAN: 25 s), so a network outage counts too. A node that
-// does not probe notices none.
+// A silence is over 10 s without a packet (WAN: 25 s), so a network outage is one too. A node that
+// does not probe detects no silence.
 
 // drainIntervals is how many GossipIntervals a node gets to read what has waited in its socket.
 const drainIntervals = 5
 
-// silence is the last time in which this node has read no packet.
+// silence is the most recent long period in which this node read no packet.
 type silence struct {
 	length  time.Duration
-	drained time.Time // from then on, packets are fresh
+	drained time.Time // packets read after this time have not waited in the socket
 }
 
-// EndSilence notes that this node reads its first packet after length.
+// EndSilence records that this node has read its first packet after a silence of that length.
 func (c *Core) EndSilence(now time.Time, length time.Duration) {
 	c.gossip.silence = silence{length, now.Add(drainIntervals * c.p.GossipInterval)}
 }

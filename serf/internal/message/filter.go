@@ -29,7 +29,7 @@ func TagFilter(tag, expr string) []byte {
 type Matcher struct {
 	names [][]string
 	tags  []tagMatcher
-	steps int // of all expressions
+	steps int // estimated compiled size of all expressions
 }
 
 type tagMatcher struct {
@@ -39,12 +39,13 @@ type tagMatcher struct {
 
 var tagFilterFields = []string{"Tag", "Expr"}
 
-// maxSteps bounds the size of a query's compiled expressions, because seven bytes such as a{1000}
-// count as 2,000 steps.
+// maxSteps bounds the size of a query's compiled expressions. A limit on the text is not enough:
+// the seven bytes a{1000} are 2,000 steps.
 const maxSteps = 10_000
 
-// Even parsing a class of thousands of characters can take milliseconds. So each one counts as
-// classSteps beforehand: a Unicode class, or a range beyond ASCII if case is ignored.
+// classSteps is what each large character class counts towards maxSteps. It is added before
+// parsing, because parsing such a class can take milliseconds. Large classes are Unicode classes
+// and, if case is ignored, ranges beyond ASCII.
 const classSteps = 1000
 
 var (
@@ -61,7 +62,7 @@ func largeClasses(expr string) int {
 	return n
 }
 
-// ErrComplex means that the filters have more than maxSteps.
+// ErrComplex means that the filters' regular expressions exceed maxSteps.
 var ErrComplex = errors.New("serf: the regular expressions of the query are too complex")
 
 // NewMatcher decodes filters. It can take milliseconds, so the caller must hold no lock.

@@ -15,7 +15,7 @@ func (m *KeyRequest) Decode(b []byte) error {
 	return finish(r, "key request")
 }
 
-// KeyResponse is the payload of the answer. Its keys are in base64.
+// KeyResponse is the payload of the answer to a KeyRequest. Its keys are in base64.
 type KeyResponse struct {
 	Result     bool
 	Message    string

@@ -8,7 +8,8 @@ import (
 	"github.com/swimguard/memberlist/serf/coordinate"
 )
 
-// tagsMark begins metadata that is a map of tags. Other metadata is the value of the tag "role".
+// tagsMark is the first byte of metadata that is a map of tags. Any other metadata is the value of
+// the tag "role".
 const tagsMark = 0xff
 
 // EncodeTags returns a member's metadata. Protocol version 2 has only the role.
@@ -22,7 +23,8 @@ func EncodeTags(tags map[string]string, version uint8) []byte {
 // IsTags reports whether metadata is a map of tags.
 func IsTags(meta []byte) bool { return len(meta) > 0 && meta[0] == tagsMark }
 
-// DecodeTags returns a new map. With an error it has the tags that could be read.
+// DecodeTags returns the tags in a new map. After an error, the map has the tags that could be
+// read.
 func DecodeTags(meta []byte) (map[string]string, error) {
 	if !IsTags(meta) {
 		return map[string]string{"role": string(meta)}, nil
@@ -31,7 +33,8 @@ func DecodeTags(meta []byte) (map[string]string, error) {
 	return wire.ReadMap(r, (*wire.Reader).Text), finish(r, "tags")
 }
 
-// EncodeMember returns the answer to a query about a name conflict. n is the member with that name, or nil.
+// EncodeMember returns the answer to a query about a name conflict. n is the member with that name,
+// or nil.
 func EncodeMember(n *swim.Node, status int) []byte {
 	if n == nil {
 		return wire.Writer{TypeMember}.Nil()
@@ -48,7 +51,7 @@ func EncodeMember(n *swim.Node, status int) []byte {
 		Text("ProtocolMax").Uint(uint64(n.PMax)).
 		Text("ProtocolMin").Uint(uint64(n.PMin)).
 		Text("Status").Int(int64(status))
-	if len(tags) == 0 && body(n.Meta).Nil() { // as the member has announced them
+	if len(tags) == 0 && body(n.Meta).Nil() { // keep nil tags nil, as the member sent them
 		return w.Text("Tags").Nil()
 	}
 	return wire.WriteMap(w.Text("Tags"), tags, wire.Writer.Text)

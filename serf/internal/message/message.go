@@ -20,7 +20,8 @@ const (
 	TypeRelay
 )
 
-// begin returns the start of a message with that many fields. size is a guess of its length.
+// begin returns the type byte and the header of a map with the given number of fields. size is the
+// expected length of the message.
 func begin(kind byte, fields, size int) wire.Writer {
 	return append(make(wire.Writer, 0, size), kind).Map(fields)
 }
@@ -28,7 +29,7 @@ func begin(kind byte, fields, size int) wire.Writer {
 // body returns a reader of what follows the first byte.
 func body(b []byte) *wire.Reader { return wire.NewReader(b[min(1, len(b)):]) }
 
-// finish ignores bytes behind the message.
+// finish returns the error of r, if any. It ignores bytes after the message.
 func finish(r *wire.Reader, name string) error {
 	_, err := r.Finish(name)
 	return err
@@ -71,7 +72,8 @@ func (m *Intent) Decode(b []byte) error {
 	return finish(r, "intent")
 }
 
-// Event is a user event. Name is no string, so that the many copies of gossip cost no allocation.
+// Event is a user event. Name is a byte slice, so that decoding the many copies from gossip
+// allocates nothing.
 type Event struct {
 	LTime         uint64
 	Name, Payload []byte

@@ -10,7 +10,7 @@ import (
 const (
 	FlagAck         = 1
 	FlagNoBroadcast = 2
-	FlagReminder    = 4 // only this library knows it
+	FlagReminder    = 4 // asks to repeat a lost reply; unknown to hashicorp/serf
 )
 
 // Query is a question to all members that match its filters.
@@ -75,8 +75,8 @@ func (m *Query) Decode(b []byte) error {
 	return finish(r, "query")
 }
 
-// EncodeReminder returns a Query with FlagReminder that matches no member. It has only the fields
-// that it needs. ack asks for the ack as well as the answer.
+// EncodeReminder returns a Query that asks a member to repeat its answer, and with ack also its
+// ack. The query has FlagReminder, matches no member, and omits all other fields that it can.
 func EncodeReminder(ltime uint64, id uint32, ack bool) []byte {
 	flags := uint64(FlagReminder | FlagNoBroadcast)
 	if ack {
@@ -132,7 +132,7 @@ type Relay struct {
 	IP       []byte
 	Port     uint16
 	DestName string
-	Response []byte // encoded; it follows the map
+	Response []byte // an encoded Response, which follows the msgpack map
 }
 
 var (

@@ -14,8 +14,8 @@ type State struct {
 // Times holds the last Lamport time that each of the three clocks has seen.
 type Times struct{ Member, Event, Query uint64 }
 
-// Slot holds the user events of one time. Only their names and payloads travel. A slot without
-// events travels as nil.
+// Slot holds the user events of one Lamport time. Only their names and payloads are encoded. A slot
+// without events is encoded as nil.
 type Slot struct {
 	LTime  uint64
 	Events []Event

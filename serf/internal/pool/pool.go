@@ -1,4 +1,4 @@
-// Package pool runs the jobs of package serf that may wait.
+// Package pool runs the jobs of package serf that may block.
 package pool
 
 import (
@@ -7,18 +7,19 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// Pool runs jobs on goroutines that exist only while there are jobs. With one goroutine the jobs run in order.
+// Pool runs jobs on goroutines that exist only while there are jobs. With one goroutine the jobs
+// run in order.
 type Pool struct {
 	Gate       *wait.Gate // counts the goroutines; when it is closed, no further job starts
-	Goroutines int        // at most
-	Backlog    int        // jobs that may wait for a goroutine
+	Goroutines int        // the most goroutines that run at once
+	Backlog    int        // the most jobs that may wait for a goroutine
 
-	mu      sync.Mutex // leaf
+	mu      sync.Mutex // no other lock is taken while it is held
 	running int
 	waiting wait.Queue[func()]
 }
 
-// Go starts a job or lets it wait. It returns false if the backlog is full.
+// Go starts or queues a job. It returns false if the backlog is full.
 func (p *Pool) Go(job func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -34,7 +35,7 @@ func (p *Pool) Go(job func()) bool {
 	return true
 }
 
-// workLoop ends when no job waits.
+// workLoop runs job and then the queued jobs, until none is left.
 func (p *Pool) workLoop(job func()) {
 	for ; job != nil; job = p.next() {
 		if p.Gate.Enter() {

@@ -2,14 +2,16 @@ package snapshot
 
 import "time"
 
-// awaitTimeout is how long an event waits for a disk that hangs.
+// awaitTimeout is the longest time that an event waits for the disk.
 const awaitTimeout = 500 * time.Millisecond
 
-// Requests has the calls of Await. The goroutine that calls Flush answers each by closing it, after SetClocks and Flush.
+// Requests delivers a channel for each waiting call of Await. The goroutine that flushes must call
+// SetClocks and Flush, and then close that channel.
 func (f *File) Requests() <-chan chan struct{} { return f.requests }
 
-// Await returns when the file has the time of a user event, or after patience. clock is the present time of
-// user events: the events up to that time need not wait again. Calls must not overlap.
+// Await waits, for at most awaitTimeout, until the file has the Lamport time event. The flush saves
+// clock, the current event clock, so later calls for events up to clock return at once. Calls must
+// not overlap.
 func (f *File) Await(event, clock uint64) {
 	if event <= f.awaited {
 		return

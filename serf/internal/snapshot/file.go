@@ -12,53 +12,54 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
-// File is a snapshot. Its methods only note facts in memory, so that a slow disk does not delay the node.
-// Flush writes them. It writes the whole file again if that is missing or its size has changed.
+// File is a snapshot file. Its methods only record changes in memory, so that a slow disk does not
+// delay the node. Flush appends them to the file, or rewrites the file if it is missing or has an
+// unexpected size.
 type File struct {
 	path             string
 	compactAt        int // bytes
 	rejoinAfterLeave bool
-	unwritable       bool // at Open
+	unwritable       bool // Open could not open the file for writing
 
-	mu      sync.Mutex // leaf
+	mu      sync.Mutex // no other lock is taken while it is held
 	state   State
 	left    bool
 	pending []byte // lines for the next Flush
-	rewrite bool   // lines are missing in the file and in pending
+	rewrite bool   // the next Flush must write the whole file
 
-	size      int64 // of the whole lines in the file; belongs to the caller of Flush
-	needsCopy bool  // before the file is overwritten; belongs to the caller of Flush
+	size      int64 // bytes of complete lines in the file; used only by Open and Flush
+	needsCopy bool  // the damaged file must be copied before Flush overwrites it
 
 	changed  chan struct{}
-	watched  message.Times // belongs to the caller of WatchClocks
+	watched  message.Times // the last argument of WatchClocks; used only there
 	requests chan chan struct{}
-	awaited  uint64 // belongs to the caller of Await
+	awaited  uint64 // events up to this time need not wait; used only by Await
 }
 
 const (
 	fileMode = 0o644
 
-	// A file is compacted when it has more than bytesPerMember for each member, and more than compactAt.
+	// A file is compacted when it exceeds both compactAt and bytesPerMember for each member.
 	bytesPerMember = 256
 
-	// maxPending bounds the bytes that wait for a disk that hangs.
+	// maxPending bounds the pending lines, in bytes, in case the disk hangs.
 	maxPending = 1 << 20
 )
 
 // Damage describes the lines of a file that could not be read.
 type Damage struct {
 	Lines   int
-	CopyErr error // why there is no copy of the file
+	CopyErr error // why no backup copy of the file could be made
 }
 
 // Open reads or creates a snapshot. It tries to keep a copy of a damaged file. If that fails and
-// the file names no living member, Flush overwrites it only after it has made the copy.
+// the file names no alive member, Flush overwrites it only after it has made the copy.
 func Open(path string, compactAt int, rejoinAfterLeave bool) (_ *File, bad Damage, err error) {
 	file := &File{path: path, compactAt: compactAt, rejoinAfterLeave: rejoinAfterLeave, state: newState()}
 	file.changed = make(chan struct{}, 1)
 	file.requests = make(chan chan struct{})
 	in, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
-	if safefile.IsDiskFault(err) { // Flush reports that, until the disk works again
+	if safefile.IsDiskFault(err) { // start anyway; Flush reports the fault until it ends
 		file.unwritable = true
 		in, err = os.Open(path)
 		if errors.Is(err, os.ErrNotExist) {
@@ -102,26 +103,28 @@ func (f *File) keepCopy() error {
 
 func (f *File) Path() string { return f.path }
 
-// MayBeStale reports whether Open could not write the file. Then an earlier process may not have saved its clocks either.
+// MayBeStale reports whether the file was unwritable at Open. If so, the previous process may have
+// been unable to save its clocks.
 func (f *File) MayBeStale() bool { return f.unwritable }
 
-// State returns a copy of what was read and noted.
+// State returns a copy of the current state, including changes that are not flushed yet.
 func (f *File) State() State {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.state.clone()
 }
 
-// Alive notes where a member is.
+// Alive records the address of an alive member.
 func (f *File) Alive(name, addr string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.left && f.state.Alive[name] != addr && !strings.ContainsAny(name, "\n\x00") { // such a name could forge lines
+	// A name with a newline or a zero byte could forge lines of the file.
+	if !f.left && f.state.Alive[name] != addr && !strings.ContainsAny(name, "\n\x00") {
 		f.record(keyAlive + ": " + name + " " + addr)
 	}
 }
 
-// Gone notes that a member has left or failed.
+// Gone records that a member has left or failed.
 func (f *File) Gone(name string, failed bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -135,14 +138,16 @@ func (f *File) Gone(name string, failed bool) {
 	}
 }
 
-// SetClocks notes the clocks that have changed.
+// SetClocks records the clocks that have changed.
 func (f *File) SetClocks(now message.Times) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	was := f.state.Clocks
 	f.recordClock(keyClock, was.Member, now.Member)
 	f.recordClock(keyEventClock, was.Event, now.Event)
-	if !f.left || f.rejoinAfterLeave { // the next cluster may count from 1, and must be able to ask at once
+	// After a leave, the query clock is not saved. The next cluster may count from 1, and this node
+	// must not ignore its queries as old.
+	if !f.left || f.rejoinAfterLeave {
 		f.recordClock(keyQueryClock, was.Query, now.Query)
 	}
 }
@@ -153,7 +158,7 @@ func (f *File) recordClock(key string, was, now uint64) {
 	}
 }
 
-// Leave notes that this node leaves. Members are no longer noted afterwards.
+// Leave records that this node leaves. Later changes of members are ignored.
 func (f *File) Leave() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -161,7 +166,7 @@ func (f *File) Leave() {
 	f.record(lineLeave)
 }
 
-// record applies a line and keeps it for Flush. f.mu must be held.
+// record applies a line to the state, and queues it for Flush. f.mu must be held.
 func (f *File) record(line string) {
 	f.state.apply(line, f.rejoinAfterLeave)
 	f.touch()
@@ -171,8 +176,8 @@ func (f *File) record(line string) {
 	}
 }
 
-// WatchClocks fills Changed if the clocks are others than at the last call. Unlike SetClocks it notes no line, so it
-// may be called for each message. Calls must not overlap.
+// WatchClocks signals Changed if the clocks differ from those of the last call. Unlike SetClocks it
+// records no line, so it is cheap enough to call for each message. Calls must not overlap.
 func (f *File) WatchClocks(now message.Times) {
 	if now != f.watched {
 		f.watched = now
@@ -187,7 +192,7 @@ func (f *File) touch() {
 	}
 }
 
-// Changed has a value when there may be something to write.
+// Changed returns a channel that gets a value when there may be something to write.
 func (f *File) Changed() <-chan struct{} { return f.changed }
 
 // Written says what Flush has done.
@@ -200,8 +205,8 @@ const (
 	Reclaimed // rewritten, because another writer had changed the size
 )
 
-// Flush brings the file up to date, and returns when the disk has it. After an error, the next call
-// writes everything anew. Calls must not overlap.
+// Flush brings the file up to date, and returns when it is synced to disk. After an error, the next
+// call rewrites the whole file. Calls must not overlap.
 func (f *File) Flush() (Written, error) {
 	if f.needsCopy {
 		if err := f.keepCopy(); err != nil {
@@ -235,7 +240,9 @@ func (f *File) Flush() (Written, error) {
 	} else if len(lines) == 0 {
 		return Nothing, nil
 	}
-	if intact { // also if Replace has failed: Windows refuses it while a reader has the file open
+	// Append even if Replace has failed, because Windows refuses to replace a file that a reader
+	// has open.
+	if intact {
 		appendErr := write(f.path, os.O_APPEND, lines, fileMode)
 		if appendErr == nil {
 			f.size += int64(len(lines))

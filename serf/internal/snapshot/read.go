@@ -8,11 +8,12 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// maxLine bounds the bytes of a line, and with them the memory for reading. A name has 1,024 at most.
+// maxLine bounds the bytes of a line, and so the memory for reading. A name has at most 1,024.
 const maxLine = 16 << 10
 
-// read applies the lines of a file, and returns how many of them are damaged. It undoes what an editor on Windows does
-// to a file. A first pass looks whether all lines end in \r\n, because otherwise \r may be part of a name.
+// read applies the lines of a file, and returns how many are damaged. It accepts the encoding and
+// line endings of Windows editors. It strips \r only if a first pass finds it on every line,
+// because otherwise \r may be part of a name.
 func (f *File) read(in io.ReaderAt, size int64) (bad int, err error) {
 	text, _ := usertext.UTF8Reader(io.NewSectionReader(in, 0, size))
 	windows := size > 0
@@ -39,15 +40,17 @@ func (f *File) read(in io.ReaderAt, size int64) (bad int, err error) {
 	return bad, err
 }
 
-// eachLine yields the whole lines without their \n, and returns how many bytes they take in text. A line that is
-// longer than maxLine loses its middle, and is still too long.
+// eachLine yields each complete line without its \n, and returns how many bytes these lines take in
+// text. A line over maxLine bytes is shortened to save memory, but stays over maxLine so that the
+// caller rejects it.
 func eachLine(text io.Reader, yield func(line []byte) bool) (whole int64, _ error) {
 	in := bufio.NewReader(text)
 	var line []byte
 	for read := int64(0); ; {
 		piece, err := in.ReadSlice('\n')
 		read += int64(len(piece))
-		if zero := bytes.LastIndexByte(piece, 0); zero >= 0 { // after a loss of power, zeros may stand in place of earlier lines
+		// After a power loss, zeros may replace earlier lines. Keep only what follows them.
+		if zero := bytes.LastIndexByte(piece, 0); zero >= 0 {
 			line, piece = line[:0], piece[zero+1:]
 		}
 		line = append(line[:min(len(line), maxLine+len("\r\n"))], piece...)

@@ -19,18 +19,20 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
-// State is what a file says.
+// State is the contents of a snapshot file.
 type State struct {
 	Alive, Failed map[string]string // addresses by name
 	Clocks        message.Times
 
-	failures []string // the names in Failed, the oldest first, among some that have left it since the last failure
+	failures []string // names in Failed, the oldest first; may include names removed since
 }
 
-// maxAlive is above the size of the largest cluster. Further members count as damage, which bounds the memory for a file.
+// maxAlive exceeds the size of the largest cluster. Lines with further members are treated as
+// damaged, which bounds the memory for reading a file.
 const maxAlive = 300_000
 
-// maxFailed bounds the failed members: the oldest goes. They matter if this node was cut off before its restart.
+// maxFailed bounds the failed members; beyond it, the oldest is dropped. They are kept in case this
+// node was cut off before its restart, and so saw healthy members fail.
 const maxFailed = 64
 
 const (
@@ -45,7 +47,7 @@ const (
 
 func newState() State { return State{Alive: map[string]string{}, Failed: map[string]string{}} }
 
-// apply takes in a line without its end, and reports whether it could be read.
+// apply updates s from a line without its \n, and reports whether the line was valid.
 func (s *State) apply(line string, rejoinAfterLeave bool) bool {
 	if line == lineLeave {
 		if !rejoinAfterLeave {
@@ -103,7 +105,8 @@ func (s *State) recordFailure(name string) {
 
 // move puts a member, written as "NAME IP:PORT", into one map and takes it out of another.
 func move(member string, from, to map[string]string) (name string, ok bool) {
-	member = strings.TrimRight(member, " \t\r") // an editor may leave these, and no address ends in them
+	// An editor may leave these characters, and no address ends in them.
+	member = strings.TrimRight(member, " \t\r")
 	i := strings.LastIndexByte(member, ' ')
 	if i < 0 {
 		return "", false
@@ -122,7 +125,7 @@ func parseClock(text string, clock *uint64) bool {
 	return err == nil
 }
 
-// compacted returns the shortest file that says s.
+// compacted returns the shortest file that represents s.
 func (s *State) compacted() (b []byte) {
 	for _, name := range slices.Sorted(maps.Keys(s.Alive)) {
 		b = fmt.Appendf(b, "%s: %s %s\n", keyAlive, name, s.Alive[name])

@@ -38,7 +38,7 @@ func Of(t testing.TB, kinds ...string) []Vector {
 	return found
 }
 
-// Parse decodes a part of a vector.
+// Parse decodes JSON, such as a field of a Vector, and fails the test on an error.
 func Parse[T any](t testing.TB, text json.RawMessage) (v T) {
 	t.Helper()
 	if err := json.Unmarshal(text, &v); err != nil {
