@@ -2,21 +2,25 @@ package broadcast
 
 import "slices"
 
-// backlog has the messages that wait for Options.Receive, the oldest first.
+// backlog holds the messages that wait for Options.Receive, the oldest first. A message from a
+// packet is held (not yet deliverable) until Memberlist calls Release, and is then due. That keeps
+// it in order with the direct messages of NotifyMsg, which overtake it only if over 32 messages are
+// held.
 //
-// Direct messages overtake them if there are over 32. From longBacklog on, the senders slow down to
-// 200 packets a second, which hold 200 messages of 1,000 bytes, or about 5,000 of 20 bytes. Beyond
-// keepBytes, counted by record.cost, further messages cause Missed.
+// Once longBacklog messages wait, the senders slow down to 200 packets a second: 200 messages of
+// 1,000 bytes, or about 5,000 of 20 bytes. A message that does not fit into keepBytes causes
+// Missed.
 type backlog struct {
 	records []*record
 	bytes   int
-	due     int // so many of the first records have had their turn among the calls of NotifyMsg
+	due     int // how many of the first records may be delivered now
 }
 
-// hold adds r, which waits for release. It reports whether there is room.
+// hold appends r, which pop will not return before a call of release. It reports whether r fitted.
 func (q *backlog) hold(r *record) bool { return q.insert(len(q.records), r) }
 
-// addDue is hold for a record that is due at once.
+// addDue queues r for delivery now, ahead of the records that wait for release. It reports whether
+// r fitted.
 func (q *backlog) addDue(r *record) bool {
 	hasRoom := q.insert(q.due, r)
 	if hasRoom {
@@ -25,7 +29,8 @@ func (q *backlog) addDue(r *record) bool {
 	return hasRoom
 }
 
-// insert takes as much as the store, with which the backlog shares the records.
+// insert adds r at index i, if it fits. The backlog has the same byte limit as the message store,
+// because both point to the same records.
 func (q *backlog) insert(i int, r *record) bool {
 	if q.bytes+r.cost() > keepBytes {
 		return false
@@ -35,13 +40,13 @@ func (q *backlog) insert(i int, r *record) bool {
 	return true
 }
 
-// release makes n further messages due, and reports whether any is.
+// release allows n more messages to be delivered, and reports whether any can be delivered now.
 func (q *backlog) release(n int) bool {
 	q.due = min(q.due+n, len(q.records))
 	return q.due > 0
 }
 
-// pop returns nil if no message is due.
+// pop removes and returns the first deliverable message, or nil.
 func (q *backlog) pop() *record {
 	if q.due == 0 {
 		return nil

@@ -2,32 +2,34 @@ package broadcast
 
 import "time"
 
-// The pace of the outbox is backpressure from hop to hop. Each ack tells how many bytes wait in its
-// sender's outbox. A node gives up the quick pace while a peer has a window more than itself. Then
-// its own outbox grows, and so on up to the senders, whose Send fails.
+// Backpressure keeps fast senders from overrunning slow members. It works from hop to hop. Each ack
+// reports how many bytes wait in the peer's outbox. While that exceeds this node's own outbox by
+// more than window, this node drops to the normal rate. Its own outbox then grows and slows the
+// nodes before it, and so on back to the senders, whose Send fails.
 //
-//	a peer's outbox is a window fuller   normalInterval    230 KB a second
-//	a peer's Receive is far behind       normalInterval
-//	a peer has not acknowledged lately   normalInterval
-//	otherwise                            quickInterval   1 MB a second
+//	a peer's outbox is fuller by window   normalRate   230 KB a second
+//	a peer's Receive is far behind        normalRate
+//	a peer has not acked within quickFor  normalRate
+//	otherwise                             quickRate    1 MB a second
 //
-// No pace is slower, so no member can push the others below 200 packets a second. The outbox of a
-// member that forwards less overflows, and its peers get the messages from other members.
+// There is no lower rate, so no member can slow the others below 200 packets a second. If a member
+// forwards less, its outbox overflows, and its peers get the messages from other members.
 //
-// Without a recent ack, the quick pace could fill a slow link, and the pings of the membership
-// would wait behind the batches. A digest waits in the same queue.
+// The quick rate needs recent acks, because it could fill a slow link and delay memberlist's pings.
+// Digests wait on that link too, so late acks reveal the congestion.
 //
-// The slowest pace waits for no acks, so it can overrun a link below 230 KB a second, and cause
+// The normal rate waits for no acks, so it can overrun a link below 230 KB a second, and cause
 // Missed.
 const (
 	window = 64 << 10
 
-	quickFor            = 100 * time.Millisecond // after the acknowledged digest was sent
+	// quickFor is how long an acked digest allows fast sending, from when the digest was sent.
+	quickFor            = 100 * time.Millisecond
 	quickDigestInterval = quickFor / 3
 
-	// Receive is far behind from longBacklog messages on. The rest of the backlog must take what is
-	// in the members' outboxes by then. The limit counts messages, which leaves more room for short
-	// ones: they take several times as many bytes in the backlog as in an outbox.
+	// The senders are slowed down once longBacklog messages wait for Receive. Messages already
+	// queued on other members still arrive, and need room. Short ones grow severalfold on arrival,
+	// so the limit counts messages, not bytes, which leaves more room for them.
 	longBacklog = 8000
 )
 
@@ -52,15 +54,16 @@ func (p sendRate) interval() time.Duration {
 	return normalInterval
 }
 
-// queuedForAck returns the length of the queue that an ack reports.
+// queuedForAck returns the outbox size, in bytes, that this node reports in its acks.
 func (c *core) queuedForAck() uint64 {
 	if c.unreceived >= longBacklog {
-		return 2 * maxBacklog // over a window more than any outbox holds
+		return 2 * maxBacklog // exceeds any outbox by more than window, so the peers slow down
 	}
 	return uint64(c.outbox.waiting.all)
 }
 
-// setRate chooses the pace of the outbox, and asks for the acks that the next choice needs.
+// setRate chooses how fast to send. The higher rate needs recent acks from all peers, so under load
+// setRate also sends extra digests (summaries that peers acknowledge).
 func (c *core) setRate(now time.Time) {
 	o := &c.outbox
 	isBusy := o.waiting.all >= c.room && now.Sub(o.last) < max(normalInterval, 2*o.rate.interval())

@@ -16,8 +16,8 @@ import (
 // ErrQueueFull says that messages are sent faster than the cluster can carry them. Try again later.
 var ErrQueueFull = errors.New("broadcast: the queue is full")
 
-// Options has the program's functions. Each may be nil, and may call any method. Like delegates, they may be called
-// before Create has returned, and at the same time as each other.
+// Options has the program's functions. Each may be nil, and may call any method. Like delegates,
+// they may be called before Create has returned, and at the same time as each other.
 type Options struct {
 	// Receive gets a message of another member, and may keep it. The calls come one at a time, and
 	// a slow one also delays Delegate.NotifyMsg. Further messages wait in Stats.Backlog. A long
@@ -29,14 +29,14 @@ type Options struct {
 	// reload all that they could have changed: a cache clears itself, and drops the loads in
 	// progress. Calls of Missed come one at a time and may block, while Receive goes on.
 	//
-	// Only messages sent after this node's Create count. After an outage, the call comes within
-	// 30 s of when the members reach each other again, even if the sender has stopped. None comes during
-	// the outage, so let cached entries expire too.
+	// Only messages sent after this node's Create count. After an outage, the call comes within 30
+	// s of when the members reach each other again, even if the sender has stopped. None comes
+	// during the outage, so let cached entries expire too.
 	Missed func(from string)
 }
 
-// Bus is a member that sends and receives broadcasts. It ends with the Shutdown of its Memberlist. All methods may be
-// called from any goroutine.
+// Bus is a member that sends and receives broadcasts. It ends with the Shutdown of its Memberlist.
+// All methods may be called from any goroutine.
 type Bus struct {
 	list    *memberlist.Memberlist
 	options Options
@@ -44,17 +44,17 @@ type Bus struct {
 	input, missed chan struct{} // wake sendLoop and missLoop
 	counted       chan struct{} // wakes reportLoop
 	ended         chan struct{} // closed after Shutdown
-	receiving     chan struct{} // full during a call of Receive
-	hasEvent      atomic.Bool   // a member has changed since sendLoop has read the members
+	receiving     chan struct{} // a lock that is held during a call of Receive
+	hasEvent      atomic.Bool   // a member has changed since sendLoop last read the list
 
-	mu      sync.Mutex // leaf
+	mu      sync.Mutex // no other lock is taken while it is held
 	core    core
 	writes  writes
 	backlog backlog
 }
 
-// Stats are the counters of a Bus. Sent, Received, Repaired, Missed, Refused, Queued and Backlog are also metrics of the node,
-// such as memberlist.broadcast.sent.
+// Stats are the counters of a Bus. Sent, Received, Repaired, Missed, Refused, Queued and Backlog
+// are also metrics of the node, such as memberlist.broadcast.sent.
 type Stats struct {
 	Sent, Received uint64 // messages; Received includes those that wait in the Backlog, or found it full
 	Missed         uint64 // calls of Options.Missed, counted even if it is nil
@@ -70,10 +70,10 @@ type Stats struct {
 
 // Create starts a node, as [memberlist.Create] does, and has the same errors.
 //
-// It wraps conf.Delegate, which goes on working: metadata, shared state, direct messages and broadcasts of its own. If
-// there is no Delegate, an idle node polls nothing. Set conf.NoBroadcasts for the same saving if your
-// Delegate has no use for GetBroadcasts. The node goes on reading conf: while it runs, do not replace conf.Delegate, and
-// give another node a Config of its own.
+// It wraps conf.Delegate, which goes on working: metadata, shared state, direct messages and
+// broadcasts of its own. If there is no Delegate, an idle node polls nothing. Set conf.NoBroadcasts
+// for the same saving if your Delegate has no use for GetBroadcasts. The node goes on reading conf:
+// while it runs, do not replace conf.Delegate, and give another node a Config of its own.
 func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 	if conf == nil {
 		return nil, errors.New("broadcast: the Config is nil")
@@ -110,7 +110,7 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 	return b, nil
 }
 
-// roomFor returns how many bytes of records fit into a packet, also through a tunnel.
+// roomFor returns how many bytes of records fit into a packet, even with a tunnel's small MTU.
 func roomFor(conf *memberlist.Config) int {
 	const envelope = 100 // encryption and checksum
 	size := maxPacket
@@ -123,13 +123,14 @@ func roomFor(conf *memberlist.Config) int {
 // Memberlist returns the node, for Join, Leave, Shutdown and all else.
 func (b *Bus) Memberlist() *memberlist.Memberlist { return b.list }
 
-// MaxSize returns the length of the longest message: 1,124 bytes less this node's name and the label, or less with a
-// small UDPBufferSize.
+// MaxSize returns the length of the longest message: 1,124 bytes less this node's name and the
+// label, or less with a small UDPBufferSize.
 func (b *Bus) MaxSize() int { return b.core.room - recordOverhead - len(b.core.own.name) }
 
-// Send queues a copy of msg for all other members, and never waits. The sender's own Receive is not called. A node that
-// is alone keeps the message for a minute, and tries to reach the members that it has declared dead. If no member gets
-// the message in that time, those that the node joins later count it as missed.
+// Send queues a copy of msg for all other members, and never waits. The sender's own Receive is not
+// called. A node that is alone keeps the message for a minute, and tries to reach the members that
+// it has declared dead. If no member gets the message in that time, those that the node joins later
+// count it as missed.
 //
 // After an error nothing is sent. If it matches [ErrQueueFull], try again later. If it matches
 // [memberlist.ErrMessageTooLarge], msg is longer than [Bus.MaxSize]: send a key by which the
@@ -151,7 +152,8 @@ func (b *Bus) Send(msg []byte) error {
 	return nil
 }
 
-// isShutDown asks the node, because ended is closed a moment after Shutdown has returned.
+// isShutDown reports whether Shutdown was called. It does not use b.ended, which is closed only
+// shortly after Shutdown returns.
 func (b *Bus) isShutDown() bool { return layer.Of(b.list).IsShutDown() }
 
 // Stats returns the counters.

@@ -9,43 +9,46 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// control is what two members say to each other to find and repair losses. It travels as the payload of a mark that
-// points to nothing, which members with this package's first release ignore.
+// control is a message between two members that finds or repairs losses. It travels as the payload
+// of a kindMark record. That record names no previous message, so this package's first release
+// ignores it.
 type control struct {
 	sender
 	verb    uint64
-	overTCP bool          // so the answer must use TCP too
-	uptime  time.Duration // since the sender's Create
-	queued  uint64        // only in an ack: see queuedForAck; earlier releases send 0
+	overTCP bool          // sent over TCP, so the answer must use TCP too
+	uptime  time.Duration // time since the sender's Create
+	queued  uint64        // in an ack: bytes in the outbox; earlier releases send 0
 
-	// A digest has the changes of its sender's history after version from, and up to version to. Its ack repeats both.
-	// An offer has a random token in from, and its sender's last message in to. Its claim repeats the token, and has in
-	// to the message up to which nothing is missing.
+	// The meaning of from and to depends on the message type:
+	//   - verbDigest, verbAck: the range of history.version that is covered, excluding from.
+	//   - verbOffer: from is a random token, and to is the number of the sender's last message.
+	//   - verbClaim: from echoes that token, and no message is missing up to number to.
 	from, to uint64
 	cluster  swim.ClusterIDs // only in an offer
 	spans    []span
 }
 
-// The verbs. A member ignores those that it does not know.
+// The types of control message. A member ignores types that it does not know.
 const (
-	verbDigest  = iota // each span ends with the newest known message of a sender
-	verbAck            // the span says up to which message of the digest's sender nothing is missing
-	verbRequest        // the spans are missing
-	verbOffer          // the sender may have messages that no other member has: see offer.go
-	verbClaim          // answers an offer: the spans are missing
+	verbDigest  = iota // each span names the newest known message of a sender
+	verbAck            // answers a digest: "I have all your messages up to span.last"
+	verbRequest        // asks for the messages in the spans
+	verbOffer          // the sender may have messages that no other member has
+	verbClaim          // answers an offer, and asks for the messages in the spans
 )
 
-// span is the messages of one sender that have a number above after, and up to last.
+// span is a range of one sender's messages: the numbers above after, and up to last.
 type span struct {
 	sender
 	after, last uint64
-	age         time.Duration // of the message last
+	age         time.Duration // age of the message numbered last
 }
 
-// controlOverhead bounds a control without the name of its sender, and without spans.
+// controlOverhead is the largest size of a control message, without the sender's name and the
+// message ranges.
 const controlOverhead = recordOverhead + 1 + 1 + 6 + 2*10
 
-// shortestSpan is the least size of a span without its name.
+// shortestSpan is the smallest encoded size of a span without its name.
 const shortestSpan = 5
 
 func (s span) append(dst []byte) []byte {
@@ -53,8 +56,8 @@ func (s span) append(dst []byte) []byte {
 	return appendNumbers(dst, s.session, s.after, s.last, milliseconds(s.age))
 }
 
-// fill adds as many of the first spans as fit into room, and returns their number. A span that fits into no packet,
-// because two names are very long, counts but is left out.
+// fill adds message ranges to c until it is room bytes long, and returns how many it has consumed.
+// It skips a range that very long member names make too large for any packet.
 func (c *control) fill(spans []span, room int) (n int) {
 	size := controlOverhead + len(c.name)
 	var scratch []byte

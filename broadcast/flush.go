@@ -8,7 +8,8 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// confirmTime is enough for eight repeats of nine copies each.
+// confirmTime is how long Flush waits for another member to confirm the messages. That is enough to
+// resend them eight times, with nine copies each.
 const confirmTime = 2 * time.Second
 
 // Flush waits until the messages of all earlier calls of Send have been given to the transport, and
@@ -27,15 +28,17 @@ func (b *Bus) Flush(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if b.isShutDown() { // then the writes may have failed
+	if b.isShutDown() { // the writes may have failed because of the shutdown
 		return memberlist.ErrShutdown
 	}
 	self := b.list.LocalNode().Name
 	isOther := func(n *memberlist.Node) bool { return n.Name != self }
-	hasMembers := slices.ContainsFunc(b.list.RunningMembers(), isOther) // the core may not have seen a join yet
+	// Ask the Memberlist, because the core may not have seen a recent join yet.
+	hasMembers := slices.ContainsFunc(b.list.RunningMembers(), isOther)
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
-	// Members with this package's first release confirm nothing after Leave, so the end of this wait shows no loss.
+	// Ignore a timeout, because the messages may have arrived anyway. Members that run this
+	// package's first release send no confirmations to a node that has left.
 	_ = b.await(ctx, func() bool {
 		mayBeConfirmed := hasMembers || b.core.expectsClaim()
 		return !mayBeConfirmed || !b.core.unconfirmed.hasUpTo(last)
@@ -43,7 +46,7 @@ func (b *Bus) Flush(ctx context.Context) error {
 	return nil
 }
 
-// await waits for a condition, which it calls under mu.
+// await polls condition, with b.mu held, until it is true.
 func (b *Bus) await(ctx context.Context, condition func() bool) error {
 	for {
 		b.mu.Lock()

@@ -6,14 +6,16 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// Every sender greets a member that has joined, and all at the same moment. No greeting can stand
-// for that of another sender, so only its copies wait.
+// A member that joins is sent a greeting: the number of this node's last message. It can then
+// notice lost messages even if it reads no digests. It needs one from every sender, so each sends
+// its first copy at once, and delays only the repeats.
 const (
 	greetingCopies   = 4
 	greetingInterval = 2 * time.Second
 )
 
-// greeting has the copies of a mark that are still to go to one member.
+// greeting is a notice that tells a newly joined member the number of this node's last message. It
+// is sent several times.
 type greeting struct {
 	to     *memberlist.Node
 	mark   *record
@@ -21,9 +23,10 @@ type greeting struct {
 	due    time.Time
 }
 
-// greet tells a member that has joined which message was the last: see numbering.
+// greet sends a member that has joined the number of this node's last message.
 func (c *core) greet(now time.Time, n *memberlist.Node) {
-	if p := c.peerNamed(n.Name); p != nil { // a new process may differ from the last one in having this package
+	// The member may have restarted with another release, so test again whether it reads digests.
+	if p := c.peerNamed(n.Name); p != nil {
 		p.hasPackage = false
 		p.tookDigest = false
 		p.unanswered = 0
@@ -44,7 +47,8 @@ func (c *core) sendGreeting(now time.Time, g greeting) {
 	}
 }
 
-// repeatGreetings skips a member that has gone, because its address may have a new owner.
+// repeatGreetings tells newly joined members again the number of this node's last message. It skips
+// a member that is gone, because another process may have its address now.
 func (c *core) repeatGreetings(now time.Time) {
 	for len(c.greetings) > 0 && !c.greetings[0].due.After(now) {
 		g := c.greetings[0]

@@ -2,19 +2,23 @@ package broadcast
 
 import "time"
 
-// numbering makes the records of this node. Each points to the last message before it, so a receiver can tell that it
-// lacks that one. After the last message, marks and greetings do the same for members with this package's first
-// release, which read no digests.
+// numbering creates and numbers this node's records. Each record names the previous message, so a
+// receiver notices if it lacks that one.
+//
+// The last message has no successor to reveal its loss. Digests do that, but members that run this
+// package's first release do not read them. So this node also sends marks: records without a
+// payload, which only name its last message.
 type numbering struct {
 	sender
 	records  uint64
 	last     uint64 // the number of the last message
 	lastSent time.Time
-	marks    int // since then
+	marks    int // marks sent since the last message
 }
 
-// markTimes are the times of the marks after a message. The late ones are for a member that takes no packets without
-// being declared dead. Otherwise it gets a mark when it joins again.
+// markTimes says when, after its last message, a node announces that message's number again. The
+// late times serve a member that receives nothing for long but is not declared dead. One that was
+// declared dead is told when it rejoins.
 var markTimes = [...]time.Duration{2 * time.Second, 12 * time.Second, 38 * time.Second, 2 * time.Minute, 10 * time.Minute, time.Hour}
 
 func (n *numbering) next(now time.Time, kind, hops uint8) *record {
@@ -35,7 +39,7 @@ func (n *numbering) message(now time.Time, payload []byte) *record {
 	return r
 }
 
-// markDue returns when the next mark is due, if there is one.
+// markDue returns when to announce the last message's number again, and false if never.
 func (n *numbering) markDue() (time.Time, bool) {
 	if n.last == 0 || n.marks == len(markTimes) {
 		return time.Time{}, false
@@ -48,7 +52,8 @@ func (n *numbering) mark(now time.Time) *record {
 	return n.next(now, kindMark, maxHops)
 }
 
-// greeting returns a mark for one member that has joined. It takes no number, because the others do not get it.
+// greeting returns a record that tells a newly joined member the number of the last message. The
+// record uses up no number itself, because the other members never get it.
 func (n *numbering) greeting(now time.Time) *record {
 	r := n.next(now, kindMark, 0)
 	n.records--

@@ -10,39 +10,44 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// A node with a bad link may declare all other members dead. To join again it needs TCP, which can fail for hours at a
-// loss that repeated UDP packets still cross. Its messages would expire meanwhile, and every healthy member would call
-// Missed. So a node that is alone offers its messages to the members that it has lost:
+// A node with a bad link may declare all other members dead. Rejoining needs TCP, which can fail
+// for hours at a loss rate that repeated UDP packets still overcome. Meanwhile the node's messages
+// would expire, and every healthy member would call Missed. So a node that is alone offers its
+// messages over UDP to the members that it has lost (declared dead):
 //
 //	offer      ─►  the ids of its cluster, a random token, and the number of its last message
-//	claim      ◄─  the token, and what the member lacks
+//	claim      ◄─  the token, and the messages that the member lacks
 //	messages   ─►  which the member forwards as usual
 //
-// The address of a lost member may belong to another cluster by now. So only a member of the same cluster claims, and
-// messages go only to the address that has just returned its token. Tokens also bound their rate.
+// The address of a lost member may belong to another cluster by now. So only a member of the same
+// cluster claims, and messages go only to the address that has just returned its token. Tokens also
+// bound the rate of messages.
 //
-// Offers cost up to 36 small packets a second, and each gets three answers. After 20 s without an answer, the rate falls
-// to about two a second. Offers fail if a round trip takes over 2 s, or if names have over 500 bytes.
+// Offers cost up to 36 small packets a second, and each gets three answers. After 20 s without an
+// answer, the rate falls to about two a second. Offers fail if a round trip takes over 2 s, or if
+// names have over 500 bytes.
 //
-// A node that still has members makes offers only if its repeats fall behind: see resend.
+// A node that still has members makes offers only if resend cannot keep up.
 //
 // Offers also fail if all other members have restarted or do not understand them, and if this node
-// does not look for them: HealInterval is negative, HealTimeout has passed, or it has called
+// does not try to reconnect: HealInterval is negative, HealTimeout has passed, or it has called
 // Forget. The messages then wait until the node rejoins. After a minute, the others get Missed.
 
-// lostMembers has the members that were declared dead, and that the Memberlist still looks for.
+// lostMembers holds the members that were declared dead, and that the Memberlist still tries to
+// reconnect to.
 type lostMembers struct {
 	nodes   []*memberlist.Node // the oldest loss first
 	cluster swim.ClusterIDs    // of this node
 }
 
-// offers has the offers that wait for a claim, and the pace of the rounds to lost members.
+// offers is the state with which an isolated node offers its messages to members that it has
+// declared dead. A member's answer is called a claim.
 type offers struct {
 	open      []offer
-	complete  map[string]uint64 // by member: the message up to which its last claim has lacked nothing
-	claimant  string            // the member that has claimed last
-	unclaimed int               // rounds since then, or since the first message after a minute without any
-	sent      time.Time         // the last round
+	complete  map[string]uint64 // by member: it has all messages up to this number
+	claimant  string            // the member that answered last
+	unclaimed int               // unanswered rounds; reset by a Send after an idle minute
+	sent      time.Time         // time of the last round
 }
 
 type offer struct {
@@ -52,18 +57,20 @@ type offer struct {
 }
 
 const (
-	// A round has offerCopies for each of: the last claimant, one of the recentLosses, and any lost member. A claim has
-	// as many copies.
+	// An isolated node offers its messages to three members at a time: the one that answered last,
+	// one of the last recentLosses that it declared dead, and any dead one. Each offer and each
+	// answer is sent offerCopies times.
 	offerCopies  = 3
 	recentLosses = 9
 
-	// Each tick has a round. After quickRounds without a claim, there is one in each idleInterval.
+	// An isolated node offers its messages every tickInterval. After quickRounds unanswered tries,
+	// it slows down to one every idleInterval.
 	quickRounds = int(repairTime / tickInterval)
 )
 
 func newOffers() offers { return offers{complete: map[string]uint64{}} }
 
-// find returns a lost member, or nil.
+// find returns the dead member with that name, or nil.
 func (l *lostMembers) find(name string) *memberlist.Node {
 	if i := slices.IndexFunc(l.nodes, func(n *memberlist.Node) bool { return n.Name == name }); i >= 0 {
 		return l.nodes[i]
@@ -71,12 +78,14 @@ func (l *lostMembers) find(name string) *memberlist.Node {
 	return nil
 }
 
-// pick returns a random one of the n members that were lost last.
+// pick returns a random one of the last n members that were declared dead.
 func (l *lostMembers) pick(n int, random func(int) int) *memberlist.Node {
 	return l.nodes[len(l.nodes)-1-random(min(n, len(l.nodes)))]
 }
 
-// tokenFor opens an offer. A member gets one token in a round, so that it gets its messages only once for that round.
+// tokenFor returns and remembers the random token that the member must echo to get this node's
+// messages. A member that is picked twice at once gets the same token, so it is sent the messages
+// only once.
 func (o *offers) tokenFor(now time.Time, to *memberlist.Node, random func(int) int) uint64 {
 	o.expire(now)
 	for _, open := range o.open {
@@ -93,7 +102,8 @@ func (o *offers) expire(now time.Time) {
 	o.open = slices.DeleteFunc(o.open, func(open offer) bool { return now.Sub(open.sent) >= maxTransitTime })
 }
 
-// claim closes the offer with that token, and returns where it went, or nil.
+// claim uses up a token that a member has echoed, and returns that member. It returns nil if the
+// token is unknown or has expired.
 func (o *offers) claim(now time.Time, token uint64) *memberlist.Node {
 	o.expire(now)
 	i := slices.IndexFunc(o.open, func(open offer) bool { return open.token == token })
@@ -106,16 +116,17 @@ func (o *offers) claim(now time.Time, token uint64) *memberlist.Node {
 	return to
 }
 
-// hasOffer reports whether this node is alone, and keeps a message that a lost member may lack. A confirmation does not
-// end that, because it may come from a member that is alone too.
+// hasOffer reports whether this node has declared all others dead, and still stores a message that
+// they may lack. One member's confirmation does not change that, because that member may be
+// isolated too.
 func (c *core) hasOffer(now time.Time) bool {
 	hasLostAll := len(c.peers) == 0 && len(c.lost.nodes) > 0
 	return hasLostAll && now.Sub(c.own.lastSent) < keepTime
 }
 
-// expectsClaim reports whether Flush should wait for a lost member. They may really be dead, and then a program that
-// flushes each message must not wait each time.
-// So Flush does not wait if they have not answered the recent messages either.
+// expectsClaim reports whether Flush should wait for an answer from a member that was declared
+// dead. It is false after several unanswered tries. The members may really be dead, and every Flush
+// would then wait for nothing.
 func (c *core) expectsClaim() bool {
 	rounds := int(confirmTime / tickInterval)
 	if c.offers.claimant != "" {
@@ -131,7 +142,9 @@ func (c *core) sendOffers(now time.Time) {
 		return
 	}
 	o.sent = now
-	if o.complete[o.claimant] < c.own.last { // otherwise only dead members may be left to ask
+	// Count this try as unanswered only if the member that answered last still lacks messages.
+	// Otherwise only the other members are asked, and they may be dead.
+	if o.complete[o.claimant] < c.own.last {
 		o.unclaimed++
 	}
 	recent := c.lost.pick(recentLosses, c.random)
@@ -152,8 +165,9 @@ func (c *core) sendOffer(now time.Time, to *memberlist.Node, n int) {
 	c.emit(to, false, repeat(offer.packet(), n)...)
 }
 
-// handleOffer answers at an address that this node knows. It opens no gap, which would be given up sooner than the
-// offered messages expire.
+// handleOffer tells a node that offers its messages which ones this node lacks. The answer goes
+// only to an address that is already known. The messages are not recorded as missing, because
+// Missed would then be called while they could still arrive.
 func (c *core) handleOffer(now time.Time, offer *control) {
 	to := cmp.Or(c.roster.find(now, offer.name), c.lost.find(offer.name))
 	isOurs := to != nil && c.lost.cluster.Intersects(offer.cluster)
@@ -168,7 +182,8 @@ func (c *core) handleOffer(now time.Time, offer *control) {
 	c.emit(to, false, repeat(claim.packet(), offerCopies)...)
 }
 
-// handleClaim sends the oldest claimed messages, in as many copies as an answer has room for.
+// handleClaim sends a member the messages that it has reported missing, the oldest first. If they
+// take few packets, it sends several copies, up to maxAnswer packets in all.
 func (c *core) handleClaim(now time.Time, claim *control) {
 	to := c.offers.claim(now, claim.from)
 	if to == nil {

@@ -7,48 +7,49 @@ import (
 )
 
 const (
-	// Send is refused from busyBacklog bytes on, which take a second at the normal pace, unless
-	// fewer than ownRoom of them are this node's. So the senders that fill the queues are slowed
-	// down, and no others. fullBacklog bounds the sum if very many members send: see refusesOwn.
-	// Forwarded messages have more room, because their senders get no error.
+	// Limits on the bytes in the outbox. Send fails once it holds busyBacklog (one second at the
+	// normal rate). At least ownRoom of that must be this node's, so that only heavy senders are
+	// slowed down. If very many members send, Send also fails at fullBacklog.
 	//
-	// From maxBacklog on, messages are not forwarded. That can cause Missed if over 16 members fill
-	// their queues in the same instant.
+	// Forwarded messages have more room, because their senders get no error. They are dropped at
+	// maxBacklog, which can cause Missed if over 16 members fill their queues in the same instant.
 	busyBacklog = 256 << 10
 	ownRoom     = 32 << 10
 	fullBacklog = maxBacklog / 2
 	maxBacklog  = 16 * busyBacklog
 
-	// Full packets leave at the pace of the outbox. Others leave at once after a quiet time, up to burst of them, and then
-	// every batchInterval, so that steady messages share packets.
+	// Full packets leave at the outbox's rate. Partly filled ones leave every batchInterval, so
+	// that a steady stream of messages shares packets. After an idle time, up to burst of them
+	// leave at once.
 	batchInterval = 200 * time.Millisecond
 	burst         = 8
 
-	// A process that wakes late makes up for up to maxOverdue packets of the normal pace. So it keeps
-	// that pace although a CPU limit stops it for most of every 100 ms. Of the quick pace it makes up
-	// only for the last normalInterval, because on a busy CPU longer bursts exceed maxWrites. Digests and
-	// acks are then dropped too, and the cluster stays slow.
+	// maxOverdue is how many packets a process that wakes late may send at once. That keeps up
+	// normalRate even if a CPU limit stops the process for most of every 100 ms. At quickRate, only
+	// normalInterval of delay is made up. Longer bursts would exceed maxWrites on a busy CPU and
+	// crowd out acks, which would keep the cluster slow.
 	maxOverdue = 20
 )
 
-// outbox has the records that wait for a batch.
+// outbox queues the records that this node sends or forwards to its peers. A batch is one packet of
+// them.
 type outbox struct {
 	records   []*record
-	costs     []cost    // of each record
-	waiting   cost      // of all
-	pushed    uint64    // records so far
-	urgent    uint64    // that many of the first records do not wait for others
-	last      time.Time // of the last packet
+	costs     []cost    // size of each record
+	waiting   cost      // sum of costs
+	pushed    uint64    // number of records ever pushed
+	urgent    uint64    // until this many records are taken, none waits for a full packet
+	last      time.Time // when the last packet left
 	slot      time.Time // when the last packet would have left if the process were never late
-	busyUntil time.Time // moves on by batchInterval with each packet
+	busyUntil time.Time // rate limiter for partly filled packets; each packet adds batchInterval
 	rate      sendRate
 }
 
-// cost counts bytes.
+// cost is a size in bytes, and the part of it that is this node's own records.
 type cost struct{ all, own int }
 
 func (o *outbox) push(now time.Time, r *record, isOwn bool) {
-	if o.waiting.all < maxPacket { // a quiet time leaves nothing to make up for
+	if o.waiting.all < maxPacket { // do not make up for an idle time with a burst
 		o.slot = swim.MaxTime(o.slot, now.Add(-normalInterval))
 	}
 	c := cost{all: len(r.encode(now))}
@@ -64,7 +65,7 @@ func (o *outbox) push(now time.Time, r *record, isOwn bool) {
 
 func (o *outbox) taken() uint64 { return o.pushed - uint64(len(o.records)) }
 
-// expedite lets the records that wait leave as soon as full packets would.
+// expedite lets the queued records leave without waiting for more to fill the packet.
 func (o *outbox) expedite() { o.urgent = o.pushed }
 
 // due returns when the next packet may leave, if there are records.
@@ -77,7 +78,7 @@ func (o *outbox) due(room int) (time.Time, bool) {
 	return due, len(o.records) > 0
 }
 
-// take returns a packet with the oldest records, and at least one.
+// take removes the oldest records, at least one, and returns them as a packet.
 func (o *outbox) take(now time.Time, room int) []byte {
 	packet, n := pack(now, o.records, room)
 	for _, c := range o.costs[:n] {

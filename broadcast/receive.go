@@ -12,7 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// delegate takes the packets of the Bus out of the program's messages.
+// delegate wraps the program's Delegate, and diverts the packets of this package to the Bus.
 type delegate struct {
 	memberlist.Delegate
 	bus *Bus
@@ -24,8 +24,8 @@ type soleDelegate struct {
 	transmit.NoBroadcasts
 }
 
-// digestingDelegate wraps a StateDigester. It is a type of its own, because a node syncs differently as soon as its
-// Delegate has the method.
+// digestingDelegate wraps a StateDigester. It is a separate type because a node syncs differently
+// if its Delegate has a StateDigest method.
 type digestingDelegate struct{ delegate }
 
 func (d digestingDelegate) StateDigest() []byte {
@@ -36,7 +36,7 @@ func wrap(given memberlist.Delegate, b *Bus) memberlist.Delegate {
 	switch d := given.(type) {
 	case nil, soleDelegate:
 		return soleDelegate{delegate: delegate{memberlist.NopDelegate{}, b}}
-	case delegate: // the Config has served an earlier node
+	case delegate: // the Config was already used for an earlier node
 		return wrap(d.Delegate, b)
 	case digestingDelegate:
 		return wrap(d.Delegate, b)
@@ -49,14 +49,17 @@ func wrap(given memberlist.Delegate, b *Bus) memberlist.Delegate {
 // TakeMessage implements layer.PacketLayer.
 func (d delegate) TakeMessage(msg []byte) (held layer.Held, taken bool) {
 	records, ours := bytes.CutPrefix(msg, []byte(magic))
-	if !ours || len(records) > 2*maxPacket { // no member sends that much in a packet, and pings would wait for it
+	// No member sends such a long packet. Leave it to NotifyMsg, because handling it here would
+	// delay pings.
+	if !ours || len(records) > 2*maxPacket {
 		return 0, false
 	}
 	return d.bus.enqueue(d.bus.handle(records), (*backlog).hold), true
 }
 
-// Release implements layer.PacketLayer. A repair over TCP can make many messages due during the
-// call. These need further turns, or direct messages would wait for all of them.
+// Release implements layer.PacketLayer. It delivers only one message, so that the program's direct
+// messages need not wait behind many. It reports whether more are ready, as after lost ones have
+// arrived over TCP.
 func (d delegate) Release() (more bool) {
 	b := d.bus
 	if !b.makeDue(1) || !b.tryLockReceive() {
@@ -66,7 +69,8 @@ func (d delegate) Release() (more bool) {
 	return b.makeDue(0)
 }
 
-// NotifyMsg gets the packets of the Bus that TakeMessage has not taken, such as those that come over TCP.
+// NotifyMsg gets the packets of the Bus that TakeMessage has not taken, such as those that come
+// over TCP.
 func (d delegate) NotifyMsg(msg []byte) {
 	records, ours := bytes.CutPrefix(msg, []byte(magic))
 	if !ours {
@@ -88,13 +92,13 @@ func (b *Bus) handle(records []byte) (messages []*record) {
 	return messages
 }
 
-// deliver passes messages to Receive. They overtake those that wait for their turn among the calls of NotifyMsg.
+// deliver passes messages to Receive, ahead of the messages that are still held for Release.
 func (b *Bus) deliver(messages []*record) {
 	b.enqueue(messages, (*backlog).addDue)
 	b.release(0)
 }
 
-// enqueue adds messages to the backlog, and returns how many have found room.
+// enqueue adds messages to the backlog, and returns how many fitted. The others cause Missed.
 func (b *Bus) enqueue(messages []*record, add func(*backlog, *record) bool) (held layer.Held) {
 	if b.options.Receive == nil || len(messages) == 0 {
 		return 0
@@ -112,22 +116,22 @@ func (b *Bus) enqueue(messages []*record, add func(*backlog, *record) bool) (hel
 	return held
 }
 
-// release makes so many of the held messages due, and calls Receive for all that are.
+// release lets that many more queued messages through, and calls Receive for all that are ready.
 func (b *Bus) release(held layer.Held) {
 	for isDue := b.makeDue(held); isDue && b.tryLockReceive(); isDue = b.makeDue(0) {
 		b.receiveNext()
 	}
 }
 
-// makeDue makes so many of the held messages due, and reports whether any message is.
+// makeDue allows that many more queued messages to be delivered, and reports whether any is ready.
 func (b *Bus) makeDue(held layer.Held) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.backlog.release(int(held))
 }
 
-// tryLockReceive fails if another goroutine is in a call of Receive, which then sees to the due messages.
-// So there is one call at a time, and no repair over TCP waits on a goroutine of its own.
+// tryLockReceive tries to take the lock that allows one call of Receive at a time. A caller that
+// fails need not wait, because the lock's holder delivers its messages too.
 func (b *Bus) tryLockReceive() bool {
 	select {
 	case b.receiving <- struct{}{}:
@@ -137,7 +141,8 @@ func (b *Bus) tryLockReceive() bool {
 	}
 }
 
-// receiveNext must follow tryLockReceive.
+// receiveNext calls Receive for the next due message, and releases the lock that the caller took
+// with tryLockReceive.
 func (b *Bus) receiveNext() {
 	defer func() { <-b.receiving }()
 	if r := b.nextMessage(); r != nil {
@@ -145,7 +150,7 @@ func (b *Bus) receiveNext() {
 	}
 }
 
-// nextMessage returns nil if no message is due, or after Shutdown.
+// nextMessage pops the next due message. It returns nil if there is none, or after Shutdown.
 func (b *Bus) nextMessage() *record {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -7,53 +7,57 @@ import (
 	"time"
 )
 
-// A packet is magic and one or more records. docs/formats.md has their layout.
+// A packet consists of magic and one or more records. docs/formats.md has their layout.
 const (
-	magic = "\xc1mlb" // neither UTF-8 nor MessagePack has the first byte
+	magic = "\xc1mlb" // the byte 0xc1 is invalid in both UTF-8 and MessagePack
 
 	maxPacket = 1170 // fits into an MTU of 1,280 bytes
 
-	// recordOverhead bounds a record without its name and payload: three lengths, kind, hops, session and four numbers.
+	// recordOverhead is the largest size of a record without its name and payload: three lengths,
+	// kind, hops, session and four numbers.
 	recordOverhead = 3*2 + 1 + 1 + 8 + 7 + 7 + 6 + 6
 
-	// maxHops ends the travel of a copy even if the members have forgotten it. 100,000 members need about 20.
+	// maxHops keeps a copy from circulating forever among members that have forgotten it. A cluster
+	// of 100,000 needs about 20 hops.
 	maxHops = 64
 
 	maxAge = time.Duration(1<<41) * time.Millisecond // 70 years, in six bytes
 )
 
-// The kinds of records. A member forwards kinds that it does not know.
+// The kinds of records. A member also forwards kinds that it does not know.
 const (
 	kindMessage = 0
-	kindMark    = 1 // only points to the sender's last message; with a payload it is a control
+	kindMark    = 1 // announces the last message's number, or carries a control message
 )
 
-// sender is one process of a member.
+// sender identifies one process of a member. A restart makes a new sender.
 type sender struct {
 	name    string
-	session uint64 // random
+	session uint64 // random for each process
 }
 
+// record is the unit of the wire format: a message of the program, or one of the protocol itself.
 type record struct {
 	sender
 	kind, hops  uint8         // hops is how often the record may still be forwarded
 	number      uint64        // counts the sender's records from 1
 	previous    uint64        // the number of the sender's last message before this record, or 0
-	previousAge time.Duration // when this record was made; on the wire, when it was sent
+	previousAge time.Duration // time from the previous message to this record
 	payload     []byte
-	made        time.Time // by this node's clock. The time on the network is unknown, so the true time is never later.
+	made        time.Time // creation time on this node's clock, plus the unknown transit time
 	extension   []byte    // fields of a later release
 }
 
-// isDirect reports whether r is a greeting or a control. These go to one member, and do not use their number up.
+// isDirect reports whether r is a protocol message for only one member. Such a record uses up none
+// of the sender's numbers.
 func (r *record) isDirect() bool { return r.kind == kindMark && r.hops == 0 }
 
 func (r *record) previousMade() time.Time { return r.made.Add(-r.previousAge) }
 
-// size bounds the length of the encoded record.
+// size returns an upper bound for the length of the encoded record.
 func (r *record) size() int { return recordOverhead + len(r.name) + len(r.payload) + len(r.extension) }
 
-// clone returns a copy that borrows nothing.
+// clone returns a copy that shares no memory with r.
 func (r record) clone() *record {
 	r.payload = bytes.Clone(r.payload)
 	r.extension = bytes.Clone(r.extension)
@@ -72,7 +76,7 @@ func (r record) encode(now time.Time) []byte {
 	return appendField(make([]byte, 0, 2+len(b)), b)
 }
 
-// pack returns a packet with as many of the first records as fit into room, and at least one, and their number.
+// pack encodes the first n records into a packet: as many as fit into room, but at least one.
 func pack(now time.Time, records []*record, room int) (packet []byte, n int) {
 	packet = []byte(magic)
 	for _, r := range records {
@@ -99,7 +103,7 @@ func appendField(dst, field []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(field))), field...)
 }
 
-// decode reads the first record, which borrows from b.
+// decode reads the first record of b. The record shares memory with b.
 func decode(now time.Time, b []byte) (r record, rest []byte, ok bool) {
 	const fixed = 10
 	packet := reader{b: b}
@@ -127,7 +131,7 @@ func decode(now time.Time, b []byte) (r record, rest []byte, ok bool) {
 	return r, packet.b, !in.short && r.name != "" && numbersAreValid
 }
 
-// reader returns zero values once its bytes have run short.
+// reader decodes fields from b. If b is too short, it sets short and returns zero values.
 type reader struct {
 	b     []byte
 	short bool

@@ -1,5 +1,19 @@
 package broadcast
 
+// A node can lose every copy of a message. It then repairs the loss in four steps:
+//
+//   - Notice. Each record names its sender's previous message (numbering.go), and digests name each
+//     sender's newest message (digest.go). If this node lacks a named message, the history opens a
+//     gap (history.go).
+//   - Ask. Once the gap is askAfter old, sendRequests asks for it in each tick, trying different
+//     members, and sometimes TCP.
+//   - Answer. Every member stores all senders' messages for keepTime, up to keepBytes (store.go),
+//     so any member can answer in handleRequest. The answer fills the gap.
+//   - Give up. If the gap is still open after repairTime, or a limit is reached first, the program
+//     gets a call of Missed.
+//
+// If a message has reached no other member, its sender repeats it (resend.go, offer.go).
+
 import (
 	"slices"
 	"time"
@@ -8,33 +22,36 @@ import (
 )
 
 const (
-	// askAfter is how long a gap may be due to a message that has overtaken a batch.
+	// askAfter is how long a message must be missing before this node asks for it. Until then, a
+	// later message may just have overtaken it.
 	askAfter = 500 * time.Millisecond
 
-	// A node sends maxRequests in a tick. Each names maxAskedGaps of one sender, so that all senders get their turn.
+	// A node sends at most maxRequests requests for lost messages per tickInterval. It asks for at
+	// most maxAskedGaps ranges of each sender, so that one sender cannot crowd out the others.
 	maxRequests  = 8
 	maxAskedGaps = 32
 
-	// While no answer helps, one request in tcpShare uses TCP, because UDP may be blocked.
+	// While requests for a lost message fail, one in tcpShare uses TCP, because UDP may be blocked.
 	tcpShare = 4
 
-	// If only its sender has a message, all members lack it at once. About senderDials of them ask the
-	// sender over TCP, and the rest get the message from these.
+	// senderDials is about how many members ask a message's sender for it over TCP. All members may
+	// lack it at once, and must not all dial. The rest get it from those few.
 	senderDials = 8
 
-	// An answer has maxAnswer packets. All answers together have one in each answerInterval, or answerBurst at once.
+	// An answer has at most maxAnswer packets. All answers together are limited to one packet per
+	// answerInterval, with bursts of answerBurst packets.
 	maxAnswer      = 32
 	answerInterval = 2 * time.Millisecond
 	answerBurst    = 256
 )
 
-// source is where a request goes.
+// source is the member that a request is sent to, and the transport.
 type source struct {
 	node    *memberlist.Node
 	overTCP bool
 }
 
-// sendRequests asks for the gaps.
+// sendRequests asks other members for the messages that have been missing for askAfter.
 func (c *core) sendRequests(now time.Time) {
 	if len(c.history.incomplete) == 0 || len(c.peers) == 0 {
 		return
@@ -47,7 +64,8 @@ func (c *core) sendRequests(now time.Time) {
 			continue
 		}
 		from := source{anyPeer, s.requests%tcpShare == tcpShare-1}
-		// A random peer usually has the message, and spreads the load. But perhaps only its sender or one member has it.
+		// Ask in turn a random peer (""), the sender, and the member that reported the message. A
+		// random peer spreads the load, but sometimes only one of the other two has the message.
 		candidates := [...]string{"", s.name, s.reportedBy}
 		if from.overTCP && c.random(max(1, len(c.roster.running))) >= senderDials {
 			candidates = [...]string{"", "", s.reportedBy}
@@ -68,7 +86,7 @@ func (c *core) sendRequests(now time.Time) {
 	}
 }
 
-// overdue returns the oldest gaps that are worth a request.
+// overdue returns up to maxAskedGaps ranges of messages that have been missing for askAfter.
 func (s *series) overdue(now time.Time) (spans []span) {
 	for _, g := range s.gaps {
 		if now.Sub(g.noticed) >= askAfter && len(spans) < maxAskedGaps {
@@ -78,7 +96,8 @@ func (s *series) overdue(now time.Time) (spans []span) {
 	return spans
 }
 
-// handleRequest answers at the address in the member list, so a forged request cannot aim at another host.
+// handleRequest sends the requested messages from the store. The answer goes to the address in the
+// member list, so a forged request cannot direct traffic at another host.
 func (c *core) handleRequest(now time.Time, request *control) {
 	to := c.roster.find(now, request.name)
 	if to == nil || !c.answers.Allows(now, answerBurst*answerInterval) {
@@ -99,7 +118,7 @@ func (c *core) handleRequest(now time.Time, request *control) {
 	c.emit(to, request.overTCP, packets...)
 }
 
-// packAnswer returns up to maxAnswer packets with the first records.
+// packAnswer packs the first records into at most maxAnswer packets.
 func packAnswer(now time.Time, records []*record, room int) (packets [][]byte) {
 	for len(records) > 0 && len(packets) < maxAnswer {
 		packet, n := pack(now, records, room)
@@ -109,7 +128,8 @@ func packAnswer(now time.Time, records []*record, room int) (packets [][]byte) {
 	return packets
 }
 
-// answer returns copies of the requested messages, up to about room bytes. They have no hops, which marks a repair.
+// answer returns copies of the requested messages, up to about room bytes. Their hop count is 0,
+// which tells the receiver that they were resent on request.
 func (s *store) answer(now time.Time, request *control, room int) (records []*record) {
 	created := now.Add(-request.uptime)
 	for _, wanted := range request.spans {
@@ -120,7 +140,7 @@ func (s *store) answer(now time.Time, request *control, room int) (records []*re
 			records = append(records, &repair)
 			room -= r.size()
 			if r.made.Before(created) {
-				break // its age tells the member that the rest is not for it either
+				break // r predates the requester's Create, so it needs no older message
 			}
 			r = s.get(now, r.sender, r.previous)
 		}

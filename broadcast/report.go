@@ -2,10 +2,10 @@ package broadcast
 
 import "github.com/swimguard/memberlist/internal/meter"
 
-// reportLoop passes the changes of Stats to the node's metrics. It has a goroutine of its own, because a sink is the
-// program's code: it may be slow, or call the Bus.
+// reportLoop passes the changes of Stats to the node's metrics. It has its own goroutine because a
+// metrics sink is the program's code, which may be slow or call the Bus.
 func (b *Bus) reportLoop(m *meter.Meter) {
-	m.Report(meter.BroadcastQueued, 0) // a global sink learns that there is a Bus
+	m.Report(meter.BroadcastQueued, 0) // makes the metric appear in a global sink
 	m.Report(meter.BroadcastBacklog, 0)
 	var reported Stats
 	for running := true; running; {
@@ -16,7 +16,7 @@ func (b *Bus) reportLoop(m *meter.Meter) {
 		}
 		stats := b.Stats()
 		if !running {
-			stats.Queued, stats.Backlog = 0, 0 // a sink may outlive the node
+			stats.Queued, stats.Backlog = 0, 0 // reset the gauges: a sink may outlive the node
 		}
 		reportChanges(m, reported, stats)
 		reported = stats

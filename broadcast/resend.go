@@ -6,23 +6,26 @@ import (
 	"time"
 )
 
-// unconfirmed has the messages of this node that no other member is known to have. A request and its answer rarely
-// both cross a bad link, and if the sender stops, all members miss such a message. So the sender repeats it, until a
-// copy comes back or an ack covers it.
+// unconfirmed holds this node's messages that no other member is known to have. If the sender has a
+// bad link, a request and its answer rarely both get through, and if it then stops, all members
+// miss the message. So the sender repeats a message until a member forwards it back or acknowledges
+// it.
 //
 // A sender that loses 80 % in each direction gets about 8 KB a second through, counting 25 bytes
-// and its name for each message. More can cause Missed on all members.
+// and its name for each message. Sending more can cause Missed on all members.
 type unconfirmed struct {
-	made    map[uint64]time.Time // by number
+	made    map[uint64]time.Time // when each message was made, by its number
 	urgent  uint64               // messages up to this number do not wait for resendAfter
 	repeats int
-	resent  uint64 // the last message that was repeated
+	resent  uint64 // the number of the last repeated message
 }
 
-// resendAfter is how long a copy may take to come back in the batches of others.
+// resendAfter is how long the sender waits for a member to forward a message back, before it
+// repeats the message.
 const resendAfter = time.Second
 
-// confirmUpTo handles the ack of a member that lacks nothing up to that number, and since its Create.
+// confirmUpTo handles a member's report that it lacks no message up to the given number. Messages
+// from before that member was created stay unconfirmed, because it does not miss those.
 func (u *unconfirmed) confirmUpTo(last uint64, created time.Time) {
 	maps.DeleteFunc(u.made, func(number uint64, made time.Time) bool { return number <= last && !made.Before(created) })
 }
@@ -37,7 +40,8 @@ func (u *unconfirmed) hasUpTo(last uint64) bool {
 	return false
 }
 
-// overdue returns the numbers of the messages to repeat, beginning behind the last one that was.
+// overdue returns the numbers of the messages to repeat. The list starts after the last repeated
+// message and wraps around, so that all are repeated eventually.
 func (u *unconfirmed) overdue(now time.Time) (numbers []uint64) {
 	for number, made := range u.made {
 		if number <= u.urgent || now.Sub(made) >= resendAfter {
@@ -49,7 +53,8 @@ func (u *unconfirmed) overdue(now time.Time) (numbers []uint64) {
 	return slices.Concat(numbers[next:], numbers[:next])
 }
 
-// resend repeats one packet of messages. An empty digest behind it asks for an ack.
+// resend repeats one packet of the messages that no other member is known to have, and asks the
+// peers for an ack.
 func (c *core) resend(now time.Time) {
 	u := &c.unconfirmed
 	var records []*record
@@ -71,7 +76,8 @@ func (c *core) resend(now time.Time) {
 		c.emit(p.node, false, append(repeat(packet, p.copies), digest)...)
 	}
 	anyPeer := peers[c.random(len(peers))].node
-	if n < len(records) { // one packet in a tick may not keep up, so ask which messages are really missing
+	// The messages do not fit into one packet, so ask a peer which ones it lacks.
+	if n < len(records) {
 		c.sendOffer(now, anyPeer, copies)
 	}
 	u.repeats++

@@ -11,12 +11,14 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// roster has the members, and knows which of them get the packets of this node.
+// roster holds the member list, and the few members (targets) to which this node forwards.
 type roster struct {
-	listed   order // hidden members are left out, because they would forward little
-	running  map[string]*memberlist.Node
-	departed map[string]departure // within keepTime: a program sends its last messages after Leave
-	pruned   time.Time            // departed
+	listed  order // without the members that Memberlist hides; they would forward little
+	running map[string]*memberlist.Node
+	// departed holds the members that have left or failed within keepTime. Lost messages are still
+	// exchanged with them, because a program may send its last messages after Leave.
+	departed map[string]departure
+	pruned   time.Time // when departed was last pruned
 	targets  []target
 	changed  time.Time
 }
@@ -27,22 +29,24 @@ type departure struct {
 }
 
 const (
-	// copies is how often a member gets each message unless it is known to repair its losses. With 10 % loss, one
-	// delivery in 10^9 fails. Random targets would need 23 copies for that.
+	// copies is how many times a member is sent each message, to survive packet loss. With 10 %
+	// loss, all nine are lost once in 10^9. Forwarding to random members instead of fixed ones
+	// would need 23 copies for that.
 	copies = 9
 
-	// A member that repairs gets one of thinning copies.
+	// A member that can ask for lost messages is sent fewer copies, by this factor.
 	thinning = 3
 
-	// neighbours is how many of the nearest targets must learn of every message: see peer.
+	// neighbours is how many of the next members in the circle are told each sender's newest
+	// message until they acknowledge it.
 	neighbours = 3
 )
 
-// target is a member that gets the batches and the digests of this node.
+// target is a member to which this node forwards all messages.
 type target struct {
 	node        *memberlist.Node
-	copies      int // more than one if there are too few members
-	fewCopies   int // while it repairs
+	copies      int // copies of each batch; more than one if there are few members
+	fewCopies   int // the lower number for a member that can ask for lost messages
 	isNeighbour bool
 }
 
@@ -80,7 +84,7 @@ func (r *roster) prune(now time.Time) {
 	}
 }
 
-// find returns a member that may be asked and answered, or nil.
+// find returns the running or recently departed member with that name, or nil.
 func (r *roster) find(now time.Time, name string) *memberlist.Node {
 	if n := r.running[name]; n != nil {
 		return n
@@ -91,7 +95,8 @@ func (r *roster) find(now time.Time, name string) *memberlist.Node {
 	return nil
 }
 
-// order has members in a circle that all nodes share. It is sorted by hash, because names often follow racks.
+// order arranges the members in a circle that is the same on all nodes. It is sorted by the hash of
+// the name, because similar names are often in the same rack.
 type order []position
 
 type position struct {
@@ -124,7 +129,8 @@ func (o order) find(name string) (int, bool) {
 
 func (o order) at(i int) *memberlist.Node { return o[i%len(o)].node }
 
-// behind returns the index of the first member behind that name, and the number of members with another name.
+// behind returns the index of the first member after name in the circle, and the number of members
+// other than name.
 func (o order) behind(name string) (first, others int) {
 	i, found := o.find(name)
 	if found {
@@ -133,8 +139,9 @@ func (o order) behind(name string) (first, others int) {
 	return i, len(o)
 }
 
-// targetsOf returns the members at fixed distances behind self, so each member is the target of equally many. The
-// distances grow geometrically, so that a message needs few hops.
+// targetsOf returns the members to which self forwards. They are at fixed distances in the circle,
+// so every member receives from equally many nodes. The distances grow geometrically, so a message
+// needs few hops.
 func (o order) targetsOf(self string) (targets []target) {
 	first, others := o.behind(self)
 	if others == 0 {

@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/layer"
 )
 
-// sendLoop runs the steps of the core. It has no timer while nothing is due.
+// sendLoop runs the protocol whenever input arrives or work is due. It has no timer while idle.
 func (b *Bus) sendLoop() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -26,7 +26,9 @@ func (b *Bus) sendLoop() {
 			if hasChanged {
 				b.setMembers(layer.Members(b.list), b.list.RunningMembers())
 			}
-			if hasChanged || time.Since(lostRead) >= tickInterval { // Forget and HealTimeout cause no change
+			// Poll the list of dead members too, because Forget and HealTimeout remove entries
+			// without an event.
+			if hasChanged || time.Since(lostRead) >= tickInterval {
 				lostRead = time.Now()
 				b.readLost()
 			}
@@ -67,7 +69,8 @@ func (b *Bus) readLost() {
 	b.core.lost = lostMembers{lost, cluster}
 }
 
-// step carries out one step, and returns when the next one is due, if ever.
+// step does the protocol's pending work and starts sending its packets. It returns when to call it
+// again, and false if never.
 func (b *Bus) step() (time.Time, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -82,11 +85,12 @@ func (b *Bus) step() (time.Time, bool) {
 	if len(b.core.history.missed) > 0 {
 		wake(b.missed)
 	}
-	wake(b.counted) // every sent or received message leads to a step
+	wake(b.counted) // update the metrics; this runs after every sent or received message
 	return b.core.next()
 }
 
-// write has a goroutine of its own, because a dial or a custom transport may block for one member.
+// write sends the packets of s. It runs on its own goroutine, because a dial or a custom transport
+// may block for one member.
 func (b *Bus) write(s send) {
 	transmit := b.list.SendBestEffort
 	if s.overTCP {
@@ -107,7 +111,7 @@ func (b *Bus) write(s send) {
 	}
 }
 
-// memberLoop follows the events, and ends the other loops after Shutdown.
+// memberLoop passes membership events to the core, and ends the other loops after Shutdown.
 func (b *Bus) memberLoop(events iter.Seq2[memberlist.NodeEvent, error]) {
 	defer b.end()
 	for {
@@ -125,7 +129,8 @@ func (b *Bus) memberLoop(events iter.Seq2[memberlist.NodeEvent, error]) {
 			}
 		}
 		var members []*memberlist.Node
-		members, events = b.list.Subscribe(context.Background()) // the loop has fallen behind
+		// The subscription has ended because this loop fell behind, so subscribe again.
+		members, events = b.list.Subscribe(context.Background())
 		b.membersChanged(members...)
 	}
 }
@@ -147,7 +152,8 @@ func (b *Bus) membersChanged(joined ...*memberlist.Node) {
 	wake(b.input)
 }
 
-// recordDeparture is needed while the core has no members yet, because the first message may come from one that has left.
+// recordDeparture remembers a member that has left or failed, whose messages may still arrive. The
+// member list cannot show that, because it is not tracked until the first message.
 func (b *Bus) recordDeparture(n *memberlist.Node) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -8,9 +8,10 @@ import (
 	"github.com/swimguard/memberlist/internal/rate"
 )
 
-// tree has the messages that wait for their quick copy. Batches are cheap and redundant, but slow. So one more copy
-// travels at once, along a spanning tree whose root is the message's sender, as in Plumtree (Leitão and others, 2007).
-// That costs one packet for each delivery. The tree may drop what it likes, because the batches have it too.
+// tree holds the messages that wait to be sent along a spanning tree. Batches are cheap and
+// redundant, but slow. So one more copy travels at once, along a tree whose root is the message's
+// sender, as in Plumtree (Leitão and others, 2007). That costs one packet per delivery. The tree
+// may drop any message, because the batches carry it too.
 type tree struct {
 	waiting []*record
 	limiter rate.Limiter
@@ -19,11 +20,13 @@ type tree struct {
 const (
 	children = 4
 
-	// The messages of one sender leave together every treeInterval, and after a quiet time for treeBurst senders at once.
+	// Every treeInterval, the waiting messages of one sender leave in one packet. After an idle
+	// time, those of treeBurst senders may leave at once.
 	treeInterval = 10 * time.Millisecond
 	treeBurst    = 32
 
-	// maxWaiting is small, because at a higher rate the batches are full, and leave as quickly.
+	// maxWaiting bounds the queue of the spanning tree. It can be small: under heavy load the
+	// outbox fills its packets at once, and is just as fast.
 	maxWaiting = 32
 )
 
@@ -44,7 +47,8 @@ func (o order) childrenOf(self, root string) (nodes []*memberlist.Node) {
 	return nodes
 }
 
-// push reports whether there is room for r. The messages of this node have room of their own.
+// push queues r if there is room, and reports whether it did. The queue may be twice as long for
+// this node's own messages.
 func (t *tree) push(r *record, isOwn bool) bool {
 	limit := maxWaiting
 	if isOwn {
@@ -57,7 +61,8 @@ func (t *tree) push(r *record, isOwn bool) bool {
 	return true
 }
 
-// take returns the messages of one sender. This node goes first, because no other member has its messages yet.
+// take removes and returns the waiting messages of one sender. This node's own messages go first,
+// because no other member has them yet.
 func (t *tree) take(self sender) (records []*record) {
 	root := t.waiting[0].sender
 	if slices.ContainsFunc(t.waiting, func(r *record) bool { return r.sender == self }) {

@@ -2,22 +2,23 @@ package broadcast
 
 import "slices"
 
-// writes has the packets that the transport has not finished.
+// writes lists the calls of the transport that have not returned yet.
 type writes []write
 
 type write struct {
 	to      string
 	overTCP bool
-	after   uint64 // how many records were pushed before those of the packet; MaxUint64 if it is no batch
+	after   uint64 // how many records left the outbox earlier; MaxUint64 if not from there
 }
 
-// maxWrites and maxDials bound the writes to one member, by UDP and by TCP. All members together may have 36 times as many.
+// maxWrites (UDP) and maxDials (TCP) bound the unfinished writes to one member. The bounds for all
+// members together are 36 times as high.
 const (
 	maxWrites = 32
 	maxDials  = 4
 )
 
-// begin notes a write, unless too many are unfinished.
+// begin records w and returns true, unless too many writes are unfinished.
 func (all *writes) begin(w write) bool {
 	var toMember, total int
 	for _, other := range *all {
@@ -45,7 +46,8 @@ func (all *writes) end(w write) {
 	*all = slices.Delete(*all, i, i+1)
 }
 
-// holds reports whether one of that many first records is unfinished.
+// holds reports whether the transport is still writing one of the outbox's earliest records. The
+// argument says how many to consider, counted from the first record ever queued.
 func (all writes) holds(records uint64) bool {
 	return slices.ContainsFunc(all, func(w write) bool { return w.after < records })
 }
