@@ -10,20 +10,22 @@ import (
 	"github.com/swimguard/memberlist/internal/backport"
 )
 
-// Alert says that a finding has lasted for 15 s, or that it has then been gone for a minute. The delays keep
-// a fault from raising several alerts while the evidence comes in.
+// Alert says that a finding has lasted for 15 s, or that it has then been gone for a minute. The
+// delays keep a fault from raising several alerts while the evidence comes in.
 //
-// An alert is raised again, with the same ID, if its symptom becomes Down or more hosts fail. It does not recover while its
-// members are dead, even if a larger fault has taken the place of its finding.
+// An alert is raised again, with the same ID, if its symptom becomes Down or more hosts fail. It
+// does not recover while its members are dead, even if a larger fault has taken the place of its
+// finding.
 type Alert struct {
 	Recovered bool
 	Finding
 }
 
+// alert tracks one finding across calls of Judge, before and after its Alert is raised.
 type alert struct {
 	Finding
-	first, last time.Time // when Judge has found it
-	raised      *Finding  // as it was when the alert was raised; nil before
+	first, last time.Time // when Judge first and last reported the finding
+	raised      *Finding  // the finding when the alert was raised; nil until then
 	raisedAt    time.Time
 }
 
@@ -53,24 +55,28 @@ func (m *Map) Judge(now time.Time) (alerts []Alert) {
 	return alerts
 }
 
-// track completes a finding with what earlier calls of Judge have found.
+// track gives f its ID and text, fills in what earlier calls of Judge knew about the same fault,
+// and stores f in its alert.
 func (m *Map) track(now time.Time, f *Finding) {
 	f.ID = f.id()
 	a := cmp.Or(m.alerts[f.ID], &alert{Finding: *f, first: now})
 	if a.Since.Before(f.Since) {
-		f.Since = a.Since // the first probes are no longer in the evidence
+		f.Since = a.Since // the fault's first probes have left the window
 	}
 	if f.Symptom == Down && (a.Symptom == Down || a.Loss >= cutLoss) {
-		f.Direction = cmp.Or(f.Direction, a.Direction) // dead members are not probed, so keep the last known direction
+		// Dead members are not probed, so keep the last known direction.
+		f.Direction = cmp.Or(f.Direction, a.Direction)
 	}
 	f.Text = m.sentence(f)
 	a.Finding = *f
 	a.last = now
 	m.alerts[f.ID] = a
-	f.failed = nil // only the alert needs this long list, and callers may keep thousands of findings
+	// Only the alert needs this long list, and callers may keep thousands of findings.
+	f.failed = nil
 }
 
-// due reports whether the alert must be raised now: for the first time, or because the fault has become worse.
+// due reports whether the alert must be raised now: for the first time, or because the fault has
+// become worse.
 func (a *alert) due(now time.Time) bool {
 	if a.raised == nil {
 		return now.Sub(a.first) >= raiseAfter

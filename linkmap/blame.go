@@ -11,9 +11,11 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 )
 
-// The cause of bad probes is a place, or the link between two places, at one of these levels: members, groups,
-// and each shorter path. Of n probes, let b be bad, and p = b/n. The log-likelihood ratio says how badly another
-// share q fits them:
+// This file finds the most likely cause of bad probes (lost or too slow). A candidate is a place (a
+// member, a group, or a parent group such as a zone), or the link between two places of one level.
+//
+// Suppose that b of n probes are bad, and p = b/n. The misfit (a log-likelihood ratio) measures how
+// unlikely that is if the true share of bad probes is q:
 //
 //	misfit = b·ln(p/q) + (n-b)·ln((1-p)/(1-q))
 //
@@ -21,21 +23,24 @@ import (
 //
 //	score = misfit of its probes + misfit of the others - ln(candidates of that kind) - caution
 //
-// The candidate with the best score above 0 is reported. Then its probes are removed, and the search begins again.
+// The candidate with the best score above 0 is reported. Then its probes are removed, and the
+// search begins again.
 
-// observed is a probe with both of its ends.
+// observed is a probe with its prober and target. bad means lost, or too slow in the search for
+// slow hosts and links.
 type observed struct {
 	probe
 	prober, target *source
 	bad            bool
 }
 
-// evidence returns the probes of the last window of each log. They are bad if their first ping was lost.
-// Probes from before a member's return are left out.
+// evidence returns each member's probes of the last window (the time that the search for faults
+// covers). A probe is bad if its first ping got no ack. Probes from before a member joined or
+// returned are left out.
 func (m *Map) evidence(now time.Time) (probes []observed) {
 	windows := max(1, fewMembers/max(2, len(m.roster)))
 	length := max(window*m.o.Interval, shortestWindow) * time.Duration(windows)
-	cutoff := make([]tick, len(m.sources)) // only later probes from and to each member count
+	cutoff := make([]tick, len(m.sources)) // by member: ignore its probes up to this time
 	for i, s := range m.sources {
 		cutoff[i] = m.tick(s.Since)
 		switch s.State {
@@ -55,7 +60,7 @@ func (m *Map) evidence(now time.Time) (probes []observed) {
 	return probes
 }
 
-// tally counts probes.
+// tally counts probes, and how many of them are bad.
 type tally struct{ bad, all int }
 
 func (t *tally) add(bad bool) {
@@ -77,7 +82,8 @@ func (t tally) misfit(q float64) (sum float64) {
 	return sum
 }
 
-// excess is misfit if too many probes are bad for q, and otherwise 0.
+// excess returns the misfit if the share of bad probes is above q and at least fewestBad are bad.
+// Otherwise it returns 0.
 func (t tally) excess(q float64) float64 {
 	if t.bad < fewestBad || t.share() <= q {
 		return 0
@@ -92,11 +98,11 @@ func count(probes []observed) (t tally) {
 	return t
 }
 
-// level divides the members into places.
+// level is one way to divide the members into places: by member, by rack or by zone, for example.
 type level struct {
 	places  []Place
-	placeOf []int // by source.index
-	size    []int // members, by place
+	placeOf []int // each member's index in places, by source.index
+	size    []int // the number of members in each place
 }
 
 func (m *Map) levelOf(place func(*source) Place) (l level) {
@@ -118,7 +124,8 @@ func (m *Map) groupLevel(depth int) level {
 	return m.levelOf(func(s *source) Place { return Place{Group: cut(s.Group, depth)} })
 }
 
-// linkIndex numbers the links. Both directions have one number.
+// linkIndex returns the number of the link between the places of two members. Both directions have
+// the same number.
 func (l *level) linkIndex(prober, target *source) int {
 	a, b := l.placeOf[prober.index], l.placeOf[target.index]
 	return min(a, b)*len(l.places) + max(a, b)
@@ -130,7 +137,8 @@ func (l *level) linkAt(i int) link {
 	return linkOf(l.places[i/n].Group, l.places[i%n].Group)
 }
 
-// tallies counts the probes of each place, and of each link that has a bad one.
+// tallies counts the probes from and to each place. It also counts the probes of each link that has
+// at least one bad probe, by linkIndex.
 func (l *level) tallies(probes []observed) (places []tally, links map[int]*tally) {
 	places = make([]tally, len(l.places))
 	links = map[int]*tally{}
@@ -152,7 +160,8 @@ func (l *level) tallies(probes []observed) (places []tally, links map[int]*tally
 	return places, links
 }
 
-// likeliest returns the candidate with the best score. ok is false if none scores above 0.
+// likeliest returns the place or link that best explains the bad probes. ok is false if no
+// candidate scores above 0.
 func (m *Map) likeliest(probes []observed) (best Finding, ok bool) {
 	total := count(probes)
 	if total.bad < fewestBad {
@@ -190,8 +199,8 @@ func (m *Map) likeliest(probes []observed) (best Finding, ok bool) {
 	return best, ok
 }
 
-// countProbed returns how many places have probes. Only these are candidates, and not the members that
-// have left in the last day.
+// countProbed returns how many places have probes, which is the number of candidates. The map also
+// holds members that left up to a day ago, and those must not be counted.
 func countProbed(places []tally) (n int) {
 	for _, t := range places {
 		if t.all > 0 {
@@ -201,8 +210,9 @@ func countProbed(places []tally) (n int) {
 	return n
 }
 
-// score rates the candidate f, whose probes are t, among that many candidates of its kind. The top of
-// this file has the formula. A candidate that is no worse than the total gets minus infinity.
+// score rates how well the candidate f explains the bad probes, with the formula at the top of this
+// file. t counts the probes of f, total counts all probes, and candidates is the number of
+// candidates of f's kind. The score is minus infinity if f is no worse than the total.
 func (m *Map) score(f *Finding, t, total tally, candidates int) float64 {
 	q := total.share()
 	if t.excess(q) == 0 {
@@ -213,12 +223,12 @@ func (m *Map) score(f *Finding, t, total tally, candidates int) float64 {
 	score := misfit - math.Log(float64(candidates)) - caution
 	nearlyEnough := -knownCaution < score && score <= 0
 	if nearlyEnough && m.alerts[f.id()] != nil {
-		return math.SmallestNonzeroFloat64 // it has been found before
+		return math.SmallestNonzeroFloat64 // a known fault needs less evidence
 	}
 	return score
 }
 
-// touches reports whether the fault would affect a probe.
+// touches reports whether the probe o passes through the place or link that f blames.
 func (f *Finding) touches(o observed) bool {
 	if f.Other == nil {
 		return f.Kind == Network || anyHas(f.Where, o.prober) || anyHas(f.Where, o.target)
@@ -227,8 +237,9 @@ func (f *Finding) touches(o observed) bool {
 	return goes(f.Where, f.Other) || goes(f.Other, f.Where)
 }
 
-// divide returns the probes that f touches while it lasts, and the others. during is empty if the fault has ended.
-// It reuses the memory of probes.
+// divide splits probes in two. during has the probes that f touches, from the start of the fault
+// on; it is empty if the fault has ended. others has the probes that f does not touch, and reuses
+// the memory of probes.
 func (f *Finding) divide(probes []observed) (during, others []observed) {
 	others = probes[:0]
 	for _, o := range probes {
@@ -256,8 +267,8 @@ func (f *Finding) divide(probes []observed) (during, others []observed) {
 	return during, others
 }
 
-// edge finds where a fault ends, or where it begins if the probes come backwards. It returns the last index of
-// the prefix that fits the share q worst.
+// edge returns the index of a fault's last probe, or of its first if probes runs backwards in time.
+// It picks the prefix of probes whose share of bad ones most clearly exceeds q.
 func edge(probes iter.Seq2[int, observed], q float64) (at int) {
 	var t tally
 	highest := 0.0
@@ -271,7 +282,7 @@ func edge(probes iter.Seq2[int, observed], q float64) (at int) {
 	return at
 }
 
-// findLoss names the causes of lost pings. It overwrites probes.
+// findLoss returns a finding for each cause of lost pings. It overwrites probes.
 func (m *Map) findLoss(probes []observed) (found []Finding) {
 	for range maxFindings {
 		f, ok := m.findSplit(probes)
@@ -300,8 +311,9 @@ func (m *Map) findLoss(probes []observed) (found []Finding) {
 	return found
 }
 
-// narrow returns a host in place of f if that host, and no other, is at one end of nearly all bad probes of f. The
-// host may be the only one with a log, or its log may be false.
+// narrow replaces f with a finding about one host, if only that host is the prober or target of
+// nearly all of f's bad probes. This happens when no other member has a probe log, or when the
+// host's log is forged.
 func (m *Map) narrow(f Finding, probes []observed) Finding {
 	bad := 0
 	ends := make([]int, len(m.sources))
@@ -319,13 +331,14 @@ func (m *Map) narrow(f Finding, probes []observed) Finding {
 	return f
 }
 
-// findSplit looks for the largest two sets of at least two groups each, between which all links are cut.
+// findSplit looks for a network partition: the largest two sets of groups between which all links
+// are cut. Each set must have at least two groups.
 func (m *Map) findSplit(probes []observed) (f Finding, ok bool) {
 	byGroup := m.groupLevel(maxDepth)
 	n := len(byGroup.places)
 	unanswered := byGroup.unansweredAtEnd(probes)
 	isCut := func(a, b int) bool { return a != b && unanswered[min(a, b)*n+max(a, b)] >= cutProbes }
-	cutFrom := func(others []int) (set []int) { // the groups that are cut from all others
+	cutFrom := func(others []int) (set []int) { // the groups cut from all of others
 		for a := range n {
 			if !slices.ContainsFunc(others, func(b int) bool { return !isCut(a, b) }) {
 				set = append(set, a)
@@ -351,10 +364,12 @@ func (m *Map) findSplit(probes []observed) (f Finding, ok bool) {
 			largest = len(a) * len(b)
 		}
 	}
-	return f, len(f.Where) > 1 && len(f.Other) > 1 // otherwise a zone or its link explains it
+	// If a side is a single place, findLoss blames that place or a link instead.
+	return f, len(f.Where) > 1 && len(f.Other) > 1
 }
 
-// unansweredAtEnd counts the probes of each link since its last direct answer, by linkIndex.
+// unansweredAtEnd returns, for each linkIndex, how many probes came after the last one whose direct
+// ping was answered.
 func (l *level) unansweredAtEnd(probes []observed) []int {
 	n := len(l.places)
 	lastGood := slices.Repeat([]tick{math.MinInt32}, n*n)

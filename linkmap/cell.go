@@ -9,17 +9,19 @@ import (
 
 // Cell is a summary of the probes from one place to another.
 type Cell struct {
-	// Samples counts the probes whose first ping was answered. Lost counts those in which only a later ping was
-	// answered. Unanswered counts those without any answer.
+	// Samples counts the probes whose first ping was answered. Lost counts those in which only a
+	// later ping was answered. Unanswered counts those without any answer.
 	Samples    int `json:"samples"`
 	Lost       int `json:"lost"`
 	Unanswered int `json:"unanswered"`
 
-	// LostThere and LostBack count the probes for which the target's log shows that the ping, or the ack, was lost.
+	// LostThere and LostBack count the probes for which the target's log shows that the ping, or
+	// the ack, was lost.
 	LostThere int `json:"lost_there"`
 	LostBack  int `json:"lost_back"`
 
-	// The percentiles of the round trips are exact to 3 %. They are zero with fewer than 5, 30 and 300 Samples.
+	// The percentiles of the round trips are exact to 3 %. They are zero with fewer than 5, 30 and
+	// 300 Samples.
 	P50 time.Duration `json:"p50_ns,omitempty"`
 	P90 time.Duration `json:"p90_ns,omitempty"`
 	P99 time.Duration `json:"p99_ns,omitempty"`
@@ -27,20 +29,22 @@ type Cell struct {
 	Last   time.Duration `json:"last_ns,omitempty"` // the newest round trip
 	LastAt time.Time     `json:"last_at,omitzero"`  // zero if the map knows only that it is from the last round of probes
 
-	// Unreachable says that one of the places has failed, or that the newest probes got no direct answer.
+	// Unreachable says that one of the places has failed, or that the newest probes got no direct
+	// answer.
 	Unreachable bool `json:"unreachable,omitempty"`
 
 	// Usual is the range of P50 over the last day, or zero. A Matrix has it between two groups.
 	Usual Range `json:"usual,omitzero"`
 }
 
-// Loss returns the share of round trips that were lost, from 0 to 1. Probes of dead members do not count.
+// Loss returns the share of round trips that were lost, from 0 to 1. Probes of dead members do not
+// count.
 func (c *Cell) Loss() float64 { return float64(c.Lost) / float64(max(1, c.Samples+c.Lost)) }
 
 // Unusual reports whether P50 is above its usual range.
 func (c *Cell) Unusual() bool { return c.Usual.High > 0 && c.P50 > c.Usual.High }
 
-// cellOf adds up probes. Their times count from epoch.
+// cellOf summarizes probes in a Cell. epoch is the time of tick 0.
 func cellOf(epoch time.Time, probes []probe) (cell Cell) {
 	codes := make([]uint8, 0, 64)
 	sampled, reached := tick(-1<<31), tick(-1<<31)
@@ -93,10 +97,11 @@ func percentile(sorted []uint8, percent, fewest int) time.Duration {
 	return probelog.RTT(sorted[(len(sorted)*percent-1)/100])
 }
 
-// bins holds probes by the number of a bin, in two allocations, because a matrix has up to a million bins.
+// bins holds probes that are sorted into numbered bins. All bins share two slices, because a matrix
+// has up to a million bins.
 type bins struct {
 	probes []probe
-	ends   []int32 // of each bin in probes
+	ends   []int32 // where each bin ends in probes
 }
 
 func (b *bins) bin(i int) []probe {
@@ -106,7 +111,8 @@ func (b *bins) bin(i int) []probe {
 	return b.probes[b.ends[i-1]:b.ends[i]]
 }
 
-// sortInto copies the probes after from, up to until, into n bins. binOf returns -1 to leave a probe out.
+// sortInto copies the probes in the time range (from, until] into n bins. binOf returns a probe's
+// bin, or -1 to leave the probe out.
 func (m *Map) sortInto(n int, from, until tick, binOf func(prober, target *source, at tick) int) bins {
 	b := bins{ends: make([]int32, n)}
 	m.each(from, until, func(prober, target *source, p *probe) {
@@ -116,7 +122,7 @@ func (m *Map) sortInto(n int, from, until tick, binOf func(prober, target *sourc
 	})
 	var total int32
 	for i, count := range b.ends {
-		b.ends[i] = total // it moves to the end while the bin is filled
+		b.ends[i] = total // the bin's start; filling the bin moves it to the end
 		total += count
 	}
 	b.probes = make([]probe, total)
@@ -129,8 +135,8 @@ func (m *Map) sortInto(n int, from, until tick, binOf func(prober, target *sourc
 	return b
 }
 
-// PairRequest returns a request for Memberlist.PeerProbes. It asks for the probes of one target that are younger
-// than age. Together with PairCell it describes one pair of members without a Map.
+// PairRequest returns a request for Memberlist.PeerProbes. It asks for the probes of one target
+// that are younger than age. Together with PairCell it describes one pair of members without a Map.
 func PairRequest(target string, age time.Duration) []byte {
 	return probelog.Request{Kind: probelog.Sample, Key: uint64(probelog.Hash(target)), MaxAge: age}.Encode()
 }

@@ -8,13 +8,17 @@ import (
 	"github.com/swimguard/memberlist/internal/rate"
 )
 
-// The map asks each member for these parts of its log, with one packet each:
+// This file fetches the members' probe logs. Each request asks for a part that fits into one
+// packet:
+//
+//   - A tail has all records since the previous tail. It is fetched once in each period.
+//   - A sample has evenly thinned probes from an older time range.
+//   - A row has the member's last round trip to every other member. It is fetched only in a cluster
+//     so large that the first sample cannot have a probe of each member.
 //
 //	   samples, the newest first          tail     tail     tail
 //	├────────────┼───────────┼───────┼──────────┼────────┼────────┼──►
 //	-6 h                   -10 min   -70 s    first     once in a period
-//
-// In a cluster so large that the first sample cannot have a probe of each member, it also asks for the row.
 
 // Request is a ping to send with Memberlist.PeerProbes.
 type Request struct {
@@ -22,23 +26,23 @@ type Request struct {
 	Want   []byte
 
 	kind   probelog.Kind
-	oldest time.Time // the request asks for no earlier probes
-	roster []uint32  // of a row
+	oldest time.Time // the start of the requested time range
+	roster []uint32  // the members' hashes, in the order of a row's answer
 }
 
 // fetch is the progress of reading one member's log.
 type fetch struct {
 	cursor       uint64
 	nextTail     time.Time
-	next         time.Time // no request is sent before
+	next         time.Time // the earliest time for the next request
 	asking       bool
 	requests     int
-	failures     int          // requests without an answer, since the last answer
-	failingSince time.Time    // when the first of these failed
-	quota        rate.Limiter // see plausible
+	failures     int          // unanswered requests in a row
+	failingSince time.Time    // when the first of those requests failed
+	quota        rate.Limiter // limits how many probes the log may claim
 
-	reached time.Time // the map has the log from here on; zero before the first answer
-	begins  time.Time // the log goes back to here
+	reached time.Time // how far back the map has fetched; zero before the first answer
+	begins  time.Time // how far back the member's own log goes
 }
 
 func (f *fetch) answered() bool { return !f.reached.IsZero() }
@@ -46,7 +50,7 @@ func (f *fetch) answered() bool { return !f.reached.IsZero() }
 // silent reports whether a member that has sent its log before no longer sends it.
 func (f *fetch) silent() bool { return f.answered() && f.failures >= silentAfter }
 
-// period returns the time between two tails of a member.
+// period returns how often the map asks each member for its new probes (a tail).
 func (m *Map) period() time.Duration {
 	return min(max(time.Duration(len(m.roster))*periodPerMember, shortestPeriod), longestPeriod)
 }
@@ -95,7 +99,8 @@ func (m *Map) wanted(now time.Time, s *source) (probelog.Request, bool) {
 	case have < keptWhole:
 		return probelog.Request{Kind: probelog.Sample, MinAge: have, MaxAge: keptWhole}, true
 	default:
-		packets := max(1, allSamples/len(m.roster)-1) // that s may send after the first sample
+		// Each member's share of allSamples, minus the sample that it has already sent.
+		packets := max(1, allSamples/len(m.roster)-1)
 		span := max(keptWhole, lookBack/time.Duration(packets))
 		return probelog.Request{Kind: probelog.Sample, MinAge: have, MaxAge: min(lookBack, have+span)}, true
 	}
@@ -105,14 +110,16 @@ func (m *Map) lacksRow(s *source) bool {
 	return s.rowRoster == nil && rowFrom <= len(m.roster) && len(m.roster) <= MaxPlaces
 }
 
-// lacks reports whether s has yet to send samples that are younger than age. In a very large cluster only some members are asked for samples.
+// lacks reports whether the map must fetch more samples from s to have its log back to age. In a
+// very large cluster only some members are asked for samples.
 func (m *Map) lacks(now time.Time, s *source, age time.Duration) bool {
 	hasOlder := s.reached.After(s.begins)
 	needsOlder := now.Sub(s.reached) < min(age, lookBack)
 	return hasOlder && needsOlder && s.hash%uint32(len(m.roster)) < allSamples/2
 }
 
-// Handle takes the answer to a request. got is empty if there was none. The map then asks again, less and less often.
+// Handle takes the answer to a request. got is empty if there was none. The map then asks again,
+// less and less often.
 func (m *Map) Handle(now time.Time, r Request, got []byte) {
 	m.spend(len(got) - estimatedAnswer)
 	s := m.byName[r.Member]
@@ -168,7 +175,8 @@ func (m *Map) handleTail(now time.Time, s *source, r Request, a *probelog.Answer
 	s.cursor = a.Next
 	s.logFrom = max(s.logFrom, m.tick(s.begins))
 	if !a.More {
-		// Each member has its own moment in the period, so that the answers do not come together.
+		// Give each member its own offset in the period, so that the answers do not all arrive at
+		// once.
 		period := m.period()
 		phase := (now.Sub(m.epoch) + time.Duration(s.hash)*time.Millisecond) % period
 		s.logUntil = max(s.logUntil, m.tick(now))
@@ -176,8 +184,9 @@ func (m *Map) handleTail(now time.Time, s *source, r Request, a *probelog.Answer
 	}
 }
 
-// plausible reports whether s may have made one more probe at logUntil: three in two intervals, after a burst
-// of 15. So a false log has little more weight than a true one.
+// plausible reports whether s can really have made one more probe at s.logUntil. It allows three
+// probes in two ProbeIntervals, after a burst of 15. This keeps a forged log from outweighing the
+// true ones.
 func (m *Map) plausible(s *source) bool {
 	return s.quota.Take(m.time(s.logUntil), m.o.Interval*2/3, plausibleBurst*m.o.Interval)
 }
@@ -206,7 +215,8 @@ type Coverage struct {
 	Logs    int `json:"logs"`    // members whose logs the map reads; others cannot be reached or run another implementation
 	Pending int `json:"pending"` // members whose logs are still being fetched
 
-	// Ambiguous are members whose names have the same hash. Probes to them cannot be told apart, and are left out.
+	// Ambiguous are members whose names have the same hash. Probes to them cannot be told apart,
+	// and are left out.
 	Ambiguous []string `json:"ambiguous,omitempty"`
 }
 

@@ -16,7 +16,8 @@ const (
 	Both     Direction = "both"
 )
 
-// leg is the half of a round trip on which a probe's first ping was lost. Zero means not known, or not lost.
+// leg says which half of a round trip was lost: the probe's first ping (there) or its ack (back).
+// Zero means that this is unknown, or that nothing was lost.
 type leg uint8
 
 const (
@@ -24,7 +25,8 @@ const (
 	back
 )
 
-// matchLegs looks up each lost ping in the log of its target. If it is there, the ack was lost.
+// matchLegs sets lostOn in the recent probes whose first ping got no ack. If the target's log has
+// the ping, the ack was lost; otherwise the ping was.
 func (m *Map) matchLegs(now time.Time) {
 	for _, s := range m.sources {
 		probes := between(s.sent, m.tick(now.Add(-keptWhole)), m.tick(now))
@@ -36,7 +38,8 @@ func (m *Map) matchLegs(now time.Time) {
 	}
 }
 
-// lostLeg returns the leg on which the first ping of p was lost, or 0 if the target's log cannot tell.
+// lostLeg returns whether the first ping of p or its ack was lost, or 0 if the target's log does
+// not show which.
 func (m *Map) lostLeg(prober *source, p probe) leg {
 	target := m.byHash[p.peer]
 	if target == nil || !target.answered() {
@@ -44,14 +47,14 @@ func (m *Map) lostLeg(prober *source, p probe) leg {
 	}
 	began := p.at - ticks(normalProbe*m.o.Interval)
 	if began < target.logFrom || p.at >= target.logUntil {
-		return 0 // the map does not have that part of the log
+		return 0 // the map lacks the target's log for that time
 	}
 
 	before := longestProbe*m.o.Interval + time.Second
 	const after = time.Second
 	near := between(target.received, p.at-ticks(before), p.at+ticks(after))
 	if time.Duration(len(near))*m.o.Interval >= (before+after)*fullLogQuarters/quarters {
-		return 0 // the target logs only two pings in an interval, and may have left this one out
+		return 0 // the target logs at most two pings an interval, so it may have skipped this one
 	}
 	if slices.ContainsFunc(near, func(r probe) bool { return r.peer == prober.hash && r.value == p.value }) {
 		return back
@@ -59,15 +62,16 @@ func (m *Map) lostLeg(prober *source, p probe) leg {
 	return there
 }
 
-// direction tells from the probes that cross the fault which packets it loses.
+// direction returns the direction in which the fault f loses packets, or "" if that is unknown. It
+// uses the bad probes that have exactly one end in f.Where.
 func (m *Map) direction(f *Finding, probes []observed) Direction {
 	var out, in int
-	var fromInside, fromOutside []observed // bad probes whose leg is not known
+	var fromInside, fromOutside []observed // bad probes without lostOn
 	for _, o := range probes {
 		inside := anyHas(f.Where, o.prober)
 		switch {
 		case !o.bad || inside == anyHas(f.Where, o.target) || !f.touches(o):
-		case f.Symptom == Down && o.result < probelog.None: // loss from before the failure
+		case f.Symptom == Down && o.result < probelog.None: // the loss is from before the failure
 		case o.lostOn == 0 && inside:
 			fromInside = append(fromInside, o)
 		case o.lostOn == 0:
@@ -95,23 +99,26 @@ func (m *Map) direction(f *Finding, probes []observed) Direction {
 	return ""
 }
 
-// letsAcksThrough reports whether one of the newest probes has made a round trip across the fault over UDP. Then
-// neither direction is cut, and pings that still arrive do not show that their direction is free of loss.
+// letsAcksThrough reports whether one of the newest probes across the fault got an ack over UDP. If
+// so, neither direction is cut completely, and the arrival of some pings does not prove that their
+// direction is free of loss.
 func (f *Finding) letsAcksThrough(probes []observed) bool {
 	return slices.ContainsFunc(probes[max(0, len(probes)-2*fewestLegs):], func(o observed) bool {
 		crosses := anyHas(f.Where, o.prober) != anyHas(f.Where, o.target)
-		indirectly := o.result == probelog.Helper && f.Kind != Link // an indirect ping avoids a link
+		// An indirect ping goes around a faulty link, but not around a host or a group.
+		indirectly := o.result == probelog.Helper && f.Kind != Link
 		return crosses && (o.result < probelog.Helper || indirectly)
 	})
 }
 
-// stillReceivesPings reports whether the probers go on receiving pings from the targets that do not answer them. Then
-// the packets to the targets are lost. This needs no log from behind the fault.
+// stillReceivesPings reports whether the senders of these unanswered probes still receive pings
+// from the targets. If so, only the packets towards the targets are lost. This test needs no log
+// from the far side of the fault.
 func (m *Map) stillReceivesPings(probes []observed) bool {
 	if len(probes) < fewestLegs {
 		return false
 	}
-	// The older half may be from before the fault.
+	// Use only the newer half of the probes, because the older half may be from before the fault.
 	slices.SortFunc(probes, func(a, b observed) int { return int(a.at - b.at) })
 	probes = probes[len(probes)/2:]
 	probers, targets := map[*source]bool{}, map[uint32]bool{}

@@ -7,12 +7,12 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 )
 
-// A slowdown is a rise between members that were quicker before. When distant members join a group or
-// return to it, its median rises too, although no pair of members has become slower. This file tells
-// the two apart by comparing each pair with its own earlier probes.
+// This file prevents false reports of slowness. When distant members join a group or return to it,
+// the group's median round trip rises, although no pair of members has become slower. To tell that
+// from a real slowdown, each pair's round trips are compared with the same pair's earlier ones.
 
-// dropDistant deletes the links that are above their ranges only because of distant members. It
-// judges the probes after from, up to until.
+// dropDistant deletes from slow the links that are above their usual ranges only because of distant
+// members. It looks at the probes in the time range (from, until].
 func (m *Map) dropDistant(slow map[link]Cell, from, until tick) {
 	if len(slow) == 0 {
 		return
@@ -35,11 +35,11 @@ func (m *Map) dropDistant(slow map[link]Cell, from, until tick) {
 	}
 }
 
-// onlyDistant reports whether the bad probes of a link or host are explained by who was probed. It
-// compares them with the probes of the same pairs up to the time before. Pairs that have none say
-// nothing.
+// onlyDistant reports whether the slow probes of a link or host are slow only because their two
+// ends are far apart. It compares each probe with the same pair's round trips up to the time
+// "before", and ignores pairs that had none.
 func (m *Map) onlyDistant(probes []observed, before tick) bool {
-	// Distant pairs are counted separately, because their oldest probes may be from the fault itself.
+	// Count distant pairs separately, because their oldest probes may already be from the fault.
 	var near, distant tally
 	step := 1 + len(probes)/comparedProbes
 	for i := 0; i < len(probes); i += step {
@@ -53,16 +53,19 @@ func (m *Map) onlyDistant(probes []observed, before tick) bool {
 			near.add(o.bad)
 		}
 	}
-	// Without a pair that is still quick, this may be a slow zone whose members have all been replaced.
+	// Require a pair that is still quick. Without one, the zone may really be slow, and all its
+	// members may have been replaced.
 	someStillQuick := near.bad < near.all
 	return someStillQuick && !hasRisen(near) && !hasRisen(distant)
 }
 
-// hasRisen reports whether enough probes are slower than their pairs were before.
+// hasRisen reports whether t shows a real slowdown: enough of its probes are slower than earlier
+// probes between the same members.
 func hasRisen(t tally) bool { return t.bad >= fewestBad && t.share() >= risenShare }
 
-// earlierRTT returns the round trip that two members had up to a time. That is usual if they were ever
-// so quick, and otherwise the median of their oldest round trips. It is zero if they have none.
+// earlierRTT returns the round trip that a and b had up to the time until. If any of their probes
+// took no longer than usual, it returns usual. Otherwise it returns the median of their oldest
+// round trips, or zero if they have none.
 func earlierRTT(a, b *source, until tick, usual time.Duration) time.Duration {
 	quick := probelog.Code(usual)
 	oldest := make([]uint8, 0, medianSamples)

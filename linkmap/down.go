@@ -8,10 +8,11 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 )
 
-// findDown names the failed members: as a split, a group or hosts. It returns the probes that these do not explain.
+// findDown returns findings for the dead members, each about a split, a group or hosts. rest has
+// the probes that these findings do not explain.
 //
-// Failed members are evidence by themselves, because a killed process is declared dead before a
-// single probe has failed, and dead members are not probed.
+// It relies on the members' states, because probes may show nothing: a killed process is declared
+// dead before any probe has failed, and dead members are not probed.
 func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest []observed) {
 	failed := slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool { return !s.failedRecently(now) })
 	if len(failed) == 0 {
@@ -29,14 +30,14 @@ func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest 
 		found = append(found, f)
 	}
 
-	// If only one member answers, the fault is more likely its own.
+	// If only one member still answers, blame that member: one fault is more likely than many.
 	answering := m.answering(probes)
 	if len(answering) == 1 && len(failed) > 1 {
 		add(Finding{Kind: Host, Where: []Place{answering[0].place()}}, failed...)
 		return found, nil
 	}
 
-	// Name the groups in which no member answers.
+	// Report the groups in which no member answers.
 	down, up := m.downGroups(now, answering)
 	inDownGroup := func(s *source) bool { _, ok := slices.BinarySearch(down, s.Group); return ok }
 	inGroups := slices.DeleteFunc(slices.Clone(failed), func(s *source) bool { return !inDownGroup(s) })
@@ -44,7 +45,7 @@ func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest 
 	others := m.widest(up)
 	switch {
 	case len(inGroups) == 0:
-		down = nil // no member of these groups has failed yet, so findLoss judges them
+		down = nil // none of their members is dead yet, so leave these groups to findLoss
 	case len(where) == 1:
 		add(Finding{Kind: Group, Where: where}, inGroups...)
 	case len(others) == 1:
@@ -53,7 +54,7 @@ func (m *Map) findDown(now time.Time, probes []observed) (found []Finding, rest 
 		add(Finding{Kind: Split, Where: where, Other: others}, inGroups...)
 	}
 
-	// Name the other failed members: one by one, or together if they are many.
+	// Report the remaining dead members: each in its own finding, or all in one if there are many.
 	hosts := slices.DeleteFunc(failed, inDownGroup)
 	if len(hosts) > maxFindings {
 		f := Finding{ID: "hosts", Kind: Host}
@@ -75,8 +76,9 @@ func (s *source) failedRecently(now time.Time) bool {
 	return s.State == memberlist.StateDead && now.Sub(s.Since) < downFor
 }
 
-// answering returns the members that are alive, without those that have stopped sending their logs and have answered no
-// probe since. Their state is not enough, because a small part of a split cluster needs minutes to declare the rest dead.
+// answering returns the alive members, except those that have stopped sending their logs and have
+// answered no probe since then. The state alone is not enough, because the small side of a
+// partition needs minutes to declare the other side dead.
 func (m *Map) answering(probes []observed) []*source {
 	answered := make([]bool, len(m.sources))
 	for _, o := range probes {
@@ -92,7 +94,8 @@ func (m *Map) answering(probes []observed) []*source {
 	})
 }
 
-// downGroups returns the groups of several members in which none answers, and the groups in which one does.
+// downGroups returns the groups of two or more members in which no member answers, and the groups
+// in which at least one member answers.
 func (m *Map) downGroups(now time.Time, answering []*source) (down, up []string) {
 	size, answers := map[string]int{}, map[string]bool{}
 	for _, s := range m.sources {
@@ -123,7 +126,8 @@ func (m *Map) groups() (all []string) {
 	return all
 }
 
-// widest returns the same groups with fewer names: a zone takes the place of its racks if groups has all of them.
+// widest returns the shortest list of places that covers exactly these groups. For example, a zone
+// replaces its racks if groups has all of them.
 func (m *Map) widest(groups []string) []Place {
 	others := slices.DeleteFunc(m.groups(), func(g string) bool { return slices.Contains(groups, g) })
 	var wide []string

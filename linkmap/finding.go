@@ -16,7 +16,8 @@ type Finding struct {
 	Kind    Kind    `json:"kind"`
 	Symptom Symptom `json:"symptom"`
 
-	// Where has the members or groups that are at fault. For a Link or a Split, Other has those at the other end.
+	// Where has the members or groups that are at fault. For a Link or a Split, Other has those at
+	// the other end.
 	Where []Place `json:"where,omitempty"`
 	Other []Place `json:"other,omitempty"`
 
@@ -33,8 +34,8 @@ type Finding struct {
 
 	Text string `json:"text"` // all this as a sentence, without Since
 
-	failed []string // the dead members, if the symptom is Down
-	beyond []Place  // the groups that are down, if Where is the collector's own
+	failed []string // the names of the dead members, if the symptom is Down
+	beyond []Place  // the unreachable groups, if Where is the only one that answers
 }
 
 // Concerns reports whether a member is in one of the places of f.
@@ -63,10 +64,11 @@ const (
 	Slow  Symptom = "slow"
 )
 
-// Findings returns what the last call of Judge has found: first failed members, then loss, then slow links.
+// Findings returns what the last call of Judge has found: first failed members, then loss, then
+// slow links.
 func (m *Map) Findings() []Finding { return slices.Clone(m.findings) }
 
-// id names the fault by its places, unless its rule has given it a name.
+// id returns f.ID if that is already set, and otherwise builds an ID from the kind and places of f.
 func (f *Finding) id() string {
 	return cmp.Or(f.ID, strings.TrimSpace(fmt.Sprint(f.Kind, " ", names(f.Where), " ", names(f.Other))))
 }
@@ -79,7 +81,8 @@ func names(places []Place) string {
 	return human.Names(all)
 }
 
-// sentence names no cause for silence: a frozen process, a dead host and a cut link look the same.
+// sentence returns the text for Finding.Text. It does not say why a member gives no answer, because
+// a frozen process, a dead host and a cut link look the same.
 func (m *Map) sentence(f *Finding) string {
 	where := names(f.Where)
 	other := names(f.Other)

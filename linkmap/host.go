@@ -8,8 +8,9 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 )
 
-// findSlowHosts names hosts that answer far later than is usual for their groups, because one host
-// does not move the median of a link. It overwrites probes.
+// findSlowHosts returns findings for hosts whose round trips are far above the usual range of their
+// links. They need their own search, because one host does not move the median of a link. It
+// overwrites probes.
 func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 	probes = m.markSlowProbes(probes)
 	for _, s := range m.sources {
@@ -30,7 +31,7 @@ func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 		justBefore := during[0].at - 1
 		host.slow = m.wasQuick(host, t.share()) && !m.onlyDistant(during, justBefore)
 		if !host.slow {
-			// Its quick probes are still the evidence that its neighbours are not slow either.
+			// Put the host's quick probes back, because they show that its peers are not slow.
 			quick := slices.DeleteFunc(during, func(o observed) bool { return o.bad })
 			probes = append(probes, quick...)
 			continue
@@ -47,16 +48,16 @@ func (m *Map) findSlowHosts(probes []observed) (found []Finding) {
 
 func slowHostID(s *source) string { return "slow host " + human.Name(s.Name) }
 
-// quickCode is the round trip below which no probe is clearly too slow, whatever its link's range is.
-// It saves looking that range up.
+// quickCode is the round trip (as a probelog code) below which a probe is never clearly too slow,
+// whatever the usual range of its link. Checking it first saves a lookup of that range.
 var quickCode = probelog.Code(farAbove(0))
 
-// markSlowProbes keeps the probes that have a round trip, and makes those bad that are clearly too
-// slow. It reuses the memory of probes.
+// markSlowProbes returns the probes that measured a round trip, with bad set on those that are
+// clearly too slow. It reuses the memory of probes.
 func (m *Map) markSlowProbes(probes []observed) []observed {
 	probes = slices.DeleteFunc(probes, func(o observed) bool {
-		// Without a range a long round trip is no evidence. If it counted as quick, the hosts whose
-		// links have ranges would stand out in a slow network.
+		// Drop a long round trip if its link has no usual range yet. If it were treated as quick,
+		// then in a slow network the hosts whose links do have ranges would be blamed.
 		return o.bad || (o.value >= quickCode && m.usualFor(o).High == 0)
 	})
 	for i, o := range probes {
@@ -77,8 +78,9 @@ func (m *Map) clearlySlow(o observed) bool {
 	return usual.High > 0 && probelog.RTT(o.value) > usual.far()
 }
 
-// wasQuick reports whether a far smaller share of a host's oldest probes was slow than is slow now.
-// A host that was always slow, to all of its peers or to some, is only far away.
+// wasQuick reports whether the host s used to be quick: the share of slow probes among its oldest
+// ones is far below slowNow, the present share. A host that was always slow, to all or some of its
+// peers, is only far away.
 func (m *Map) wasQuick(s *source, slowNow float64) bool {
 	var oldest tally
 	for _, p := range s.sent[:min(len(s.sent), slowSamples)] {
@@ -89,7 +91,8 @@ func (m *Map) wasQuick(s *source, slowNow float64) bool {
 	return oldest.all > 0 && distantOdds*oldest.share() < slowNow
 }
 
-// describeSlowHost gives f the median of the slow round trips. It overwrites during.
+// describeSlowHost fills in f from the host's probes during the fault. f.RTT becomes the median of
+// the slow round trips. It overwrites during.
 func (m *Map) describeSlowHost(f *Finding, during []observed) {
 	f.Symptom = Slow
 	f.Since = m.time(during[0].at)

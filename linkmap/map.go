@@ -1,8 +1,8 @@
-// Package linkmap puts the probe logs of all members together: it tells the latency and the loss between any two
-// of them, and names what is broken.
+// Package linkmap puts the probe logs of all members together: it tells the latency and the loss
+// between any two of them, and names what is broken.
 //
-// A [Map] has no goroutine, lock, clock or socket. Package [github.com/swimguard/memberlist/status] runs one, and most programs need only that. To
-// run one yourself:
+// A [Map] has no goroutine, lock, clock or socket. Package [github.com/swimguard/memberlist/status]
+// runs one, and most programs need only that. To run one yourself:
 //
 //	SetMembers                                   whenever they change
 //	Requests ► Memberlist.PeerProbes ► Handle    ten times a second
@@ -11,7 +11,7 @@
 // Then read [Map.Matrix], [Map.Series] and [Map.Findings].
 package linkmap
 
-// The files of this package follow the data:
+// The files of this package, in the order in which data passes through them:
 //
 //	map.go, collect.go   the members' probes, and how they are fetched
 //	cell.go, matrix.go   percentiles and loss; by pair and by time
@@ -19,12 +19,12 @@ package linkmap
 //	down.go, blame.go    failed members; the likeliest cause of lost pings
 //	direction.go         whether pings or acks are lost
 //	usual.go             the usual range of each link
-//	slow.go, run.go      links that leave it; those with few probes
+//	slow.go, run.go      slow links; slow links that have few probes
 //	host.go              slow hosts
 //	distant.go           whether links and hosts are slow, or their members only distant
 //	reach.go             how far back the probes go
 //	peer.go              what a node's own probes say about one member
-//	thresholds.go        the numbers of all these rules
+//	thresholds.go        the constants of all these rules
 
 import (
 	"cmp"
@@ -50,30 +50,32 @@ type Options struct {
 type Member struct {
 	Name string
 
-	// Group is a path from the largest place to the smallest, such as "zone-a/rack-2". While there are more than 128
-	// groups, the map drops the last part of the paths.
+	// Group is a path from the largest place to the smallest, such as "zone-a/rack-2". While there
+	// are more than 128 groups, the map drops the last part of the paths.
 	Group string
 
 	State memberlist.NodeStateType
 	Since time.Time // when it joined, returned, failed or left
 
-	// Crashed says of a dead member that its host still answered, and refused connections to its port.
+	// Crashed says of a dead member that its host still answered, and refused connections to its
+	// port.
 	Crashed bool
 }
 
-// Map holds the probes of up to 24 hours. It thins out those that are older than ten minutes, so that they take
-// about 24 MB in any cluster. The newer ones take about 20 KB a member. A Map is not safe for concurrent use.
+// Map holds the probes of up to 24 hours. It thins out those that are older than ten minutes, so
+// that they take about 24 MB in any cluster. The newer ones take about 20 KB a member. A Map is not
+// safe for concurrent use.
 type Map struct {
 	o       Options
 	epoch   time.Time
-	sources []*source // by group, then by name
+	sources []*source // sorted by group, then by name
 	byName  map[string]*source
-	byHash  map[uint32]*source // nil for a hash that two names have
-	depth   int                // the most parts that the path of a group has
+	byHash  map[uint32]*source // nil if two names have the same hash
+	depth   int                // the number of parts in the longest group path
 
 	budget      rate.Limiter // keeps the requests within Options.Rate
-	lastChecked int          // index in sources of the next one to ask
-	roster      []uint32     // the sorted hashes of the members that are not gone
+	lastChecked int          // index in sources of the member that Requests checked last
+	roster      []uint32     // sorted name hashes of the alive and suspect members
 
 	prunedGone time.Time
 
@@ -82,29 +84,29 @@ type Map struct {
 	alerts   map[string]*alert // by Finding.ID
 }
 
-// source is a member and what the map has of its log.
+// source is a member, and the part of its probe log that the map has fetched.
 type source struct {
 	Member
 	index  int // in Map.sources
 	hash   uint32
 	health int
-	slow   bool // it is reported as a slow host, so its probes do not count for links
+	slow   bool // reported as a slow host, so link statistics ignore its probes
 	fetch
 
-	sent     []probe // the oldest first
-	received []probe // the oldest first; complete from logFrom to logUntil
-	thinned  tick    // the probes in sent before this time have been thinned
-	skipped  int     // how many of them were dropped since one was kept
+	sent     []probe // the member's own probes, oldest first
+	received []probe // pings to it, oldest first; complete from logFrom to logUntil
+	thinned  tick    // prune has thinned out the sent probes up to this time
+	skipped  int     // probes that thinning has dropped since it last kept one
 
-	largestRoster int // the most members that have run together with it
+	largestRoster int // the largest cluster size while this member was running
 
 	logFrom, logUntil tick
 
-	row       []byte // the last code to each hash in rowRoster, or nil
+	row       []byte // the last round trip (as a code) to each member of rowRoster, or nil
 	rowRoster []uint32
 }
 
-// probe is a probelog.Entry with the map's time.
+// probe is a probelog.Entry whose age has been converted to a tick of this map.
 type probe struct {
 	at     tick
 	peer   uint32
@@ -113,7 +115,7 @@ type probe struct {
 	lostOn leg
 }
 
-// tick counts probelog.Ticks since the map was made. It lasts for six years.
+// tick is a time, counted in probelog.Ticks since the map was made. It overflows after six years.
 type tick int32
 
 // New returns a map without members.
@@ -129,11 +131,11 @@ func (m *Map) tick(t time.Time) tick { return ticks(t.Sub(m.epoch)) }
 
 func (m *Map) time(t tick) time.Time { return m.epoch.Add(time.Duration(t) * probelog.Tick) }
 
-// round is the time in which each member probes all others.
+// round returns the time that a member needs to probe all others once.
 func (m *Map) round() time.Duration { return time.Duration(len(m.roster)) * m.o.Interval }
 
-// SetMembers replaces the members. Include those that have failed, because they are evidence. The map forgets
-// the probes of members that are missing.
+// SetMembers replaces the members. Include those that have failed, because they are evidence. The
+// map forgets the probes of members that are missing.
 func (m *Map) SetMembers(members []Member) {
 	known := m.byName
 	m.byName = make(map[string]*source, len(members))
@@ -147,14 +149,15 @@ func (m *Map) SetMembers(members []Member) {
 			s = &source{hash: probelog.Hash(member.Name)}
 		}
 		if s.gone() {
-			s.failures, s.next = 0, time.Time{} // ask at once when it returns
+			s.failures, s.next = 0, time.Time{} // fetch its log at once if it returns
 		}
 		s.Member = member
 		s.Group = cmp.Or(groups[cut(s.Group, m.depth)], "left")
 		m.byName[s.Name] = s
 	}
 	m.sources = slices.SortedFunc(maps.Values(m.byName), func(a, b *source) int {
-		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name)) // web-9 before web-10
+		// Shorter names come first, so that web-9 sorts before web-10.
+		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name))
 	})
 	for i, s := range m.sources {
 		s.index = i
@@ -179,8 +182,9 @@ func (s *source) gone() bool {
 	return s.State == memberlist.StateDead || s.State == memberlist.StateLeft
 }
 
-// groupsOf returns how many parts of the paths give at most maxGroups groups, and the group for each path of that length.
-// Depth 0 is one group of all. Members that have left do not count.
+// groupsOf shortens the members' group paths until there are at most maxGroups groups. It returns
+// how many parts of a path remain, and the group name for each shortened path. Depth 0 puts all
+// members into one group. Members that have left are ignored.
 func groupsOf(members []Member) (depth int, groups map[string]string) {
 	paths := map[string]bool{}
 	for _, member := range members {
@@ -201,14 +205,14 @@ func groupsOf(members []Member) (depth int, groups map[string]string) {
 	for path := range groups {
 		for parts := 1; parts < depth; parts++ {
 			if zone := cut(path, parts); zone != path && groups[zone] != "" {
-				groups[zone] = zone + "/-" // the members without a rack are not the whole zone
+				groups[zone] = zone + "/-" // keep members without a rack apart from the whole zone
 			}
 		}
 	}
 	return depth, groups
 }
 
-// cut returns the first parts of a path.
+// cut shortens a group path to the given number of parts. It returns "all" if nothing remains.
 func cut(path string, parts int) string {
 	if path == "" || parts == 0 {
 		return "all"
@@ -225,24 +229,24 @@ func cut(path string, parts int) string {
 	return path
 }
 
-// within reports whether a group is that place or a part of it.
+// within reports whether group is place or lies inside it, as "zone-a/rack-2" lies in "zone-a".
 func within(group, place string) bool {
 	rest, ok := strings.CutPrefix(group, place)
 	return ok && (rest == "" || rest[0] == '/')
 }
 
-// firstAfter returns the index of the first probe after that time.
+// firstAfter returns the index of the first probe that is later than t.
 func firstAfter(probes []probe, t tick) int {
 	return sort.Search(len(probes), func(i int) bool { return probes[i].at > t })
 }
 
-// between returns the probes after from, up to until.
+// between returns the probes in the time range (from, until].
 func between(probes []probe, from, until tick) []probe {
 	probes = probes[firstAfter(probes, from):]
 	return probes[:firstAfter(probes, until)]
 }
 
-// each calls f for the probes after from, up to until, whose targets are on the map.
+// each calls f for every probe in the time range (from, until] whose target is on the map.
 func (m *Map) each(from, until tick, f func(prober, target *source, p *probe)) {
 	for _, s := range m.sources {
 		probes := between(s.sent, from, until)
@@ -258,7 +262,7 @@ func (m *Map) each(from, until tick, f func(prober, target *source, p *probe)) {
 func (m *Map) prune(now time.Time, s *source) {
 	whole := keptWhole
 	if len(m.roster) <= MaxPlaces {
-		whole = max(whole, m.round()) // so that each pair has a probe
+		whole = max(whole, m.round()) // keep a probe of every pair for the matrix
 	}
 	share := m.thinShare(s)
 	keepOneIn := 1 + int(keptThin/m.o.Interval)/max(1, share)
@@ -276,24 +280,27 @@ func (m *Map) prune(now time.Time, s *source) {
 		s.thinned = until
 	}
 
-	// Drop what is too old, and what is too much.
-	most := 4 * int(1+whole/m.o.Interval) // only a false log has more
+	// Drop the probes that are too old, and the oldest ones if there are too many.
+	most := 4 * int(1+whole/m.o.Interval) // only a forged log has more
 	s.sent = s.sent[max(firstAfter(s.sent, m.tick(now.Add(-keptThin))), len(s.sent)-most-2*share):]
 	s.logFrom = max(s.logFrom, m.tick(now.Add(-keptWhole)))
 	s.received = s.received[max(firstAfter(s.received, s.logFrom), len(s.received)-most):]
 }
 
-// thinShare returns how many of thinProbes s may keep in a day. They are divided among the members that
-// run at the same time, so members that replace each other have one share together.
+// thinShare returns how many thinned probes s may keep for one day. thinProbes is divided by the
+// number of members that run at the same time, so a member and its replacement together use one
+// share.
 func (m *Map) thinShare(s *source) int {
 	running := max(1, len(m.roster))
 	if s.gone() {
-		running = max(running, s.largestRoster) // the cluster may have shrunk since s made its probes
+		// The cluster may have shrunk since s made its probes.
+		running = max(running, s.largestRoster)
 	}
 	return thinProbes / running
 }
 
-// pruneGone prunes the members that have failed or left, once a minute. The others are pruned when they answer.
+// pruneGone prunes the logs of dead and left members, once a minute. The log of a running member is
+// pruned whenever the member answers a request.
 func (m *Map) pruneGone(now time.Time) {
 	if now.Sub(m.prunedGone) < time.Minute {
 		return

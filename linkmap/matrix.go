@@ -38,7 +38,8 @@ type View struct {
 	Open        []string // the groups whose members get rows of their own
 	OpenAll     bool
 
-	// Failed has the names of the members that were dead at Until. The Map itself knows only their present states.
+	// Failed has the names of the members that were dead at Until. The Map itself knows only their
+	// present states.
 	Failed map[string]bool
 }
 
@@ -47,11 +48,12 @@ type Matrix struct {
 	Places []Place
 	Depth  int // the highest View.Depth that makes a difference
 
-	// Members counts the members of each place, and Failed those among them that were dead at the end of the View.
+	// Members counts the members of each place, and Failed those among them that were dead at the
+	// end of the View.
 	Members, Failed []int
 
-	// From is earlier than that of the View if single members have rows, and the View is too short for all of them to
-	// probe each other.
+	// From is earlier than that of the View if single members have rows, and the View is too short
+	// for all of them to probe each other.
 	From time.Time
 
 	epoch time.Time
@@ -62,7 +64,7 @@ type Matrix struct {
 
 type matrixRow struct {
 	hash   uint32
-	codes  []byte // source.row
+	codes  []byte // the member's last round trip to each hash in roster (source.row)
 	roster []uint32
 }
 
@@ -83,7 +85,9 @@ func (m *Map) Matrix(v View) (*Matrix, error) {
 		if v.OpenAll || slices.Contains(v.Open, p.Group) {
 			p.Member, row.hash = s.Name, s.hash
 			matrix.From = v.Until.Add(-max(v.Until.Sub(v.From), m.round()))
-			if matrix.From.Before(m.epoch) && !v.Until.Before(m.epoch) { // later the tails have all that the row had
+			// Use source.row only if the view includes the time when the map was made. For later
+			// times, the fetched probes have the same data.
+			if matrix.From.Before(m.epoch) && !v.Until.Before(m.epoch) {
 				row.codes, row.roster = s.row, s.rowRoster
 			}
 		}

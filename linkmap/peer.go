@@ -7,19 +7,21 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// Peer is what a node's own probes say about the network path to one member. The zero value knows nothing.
+// Peer is what a node's own probes say about the network path to one member. The zero value knows
+// nothing.
 type Peer struct {
 	RTT      time.Duration // the smoothed round trip, without those that were slow
 	Measured time.Time     // of the last sample
 
 	deviation time.Duration
 	samples   int
-	probes    int    // how many bits of lost count
-	lost      uint32 // a bit for each of the last answered probes
+	probes    int    // how many bits of lost are valid
+	lost      uint32 // a bit for each recent answered probe: 1 if its first ping was lost
 	slowSince time.Time
 }
 
-// Loss returns the share of lost round trips among the last 32 probes that were answered, and the number of these probes.
+// Loss returns the share of lost round trips among the last 32 probes that were answered, and the
+// number of these probes.
 func (p *Peer) Loss() (share float64, probes int) {
 	return float64(bits.OnesCount32(p.lost)) / float64(max(1, p.probes)), p.probes
 }

@@ -7,17 +7,19 @@ import (
 	"github.com/swimguard/memberlist/internal/probelog"
 )
 
-// run has the newest round trips of a link, for as long as they are clearly too slow. It takes the
-// place of a median for a link between small groups, which has too few probes in a window.
+// run is an unbroken series of clearly too slow round trips on a link, up to its newest one. A link
+// between small groups has too few probes in a window for a median, so its run decides whether it
+// is slow.
 type run struct {
 	index  int // the linkIndex
 	usual  Range
 	probes []probe
-	ended  bool // it has met a quicker round trip, or has slowRun probes
+	ended  bool // a quicker round trip was found, or the run has slowRun probes
 }
 
-// followRuns extends the runs with the bins of the last window, which begins at from. Then it goes
-// back window by window until all runs have ended.
+// followRuns fills the runs from b, which has the probes of the last window by link. That window
+// begins at from. It then goes back one window at a time, until all runs have ended or it has read
+// runWindows windows.
 func (m *Map) followRuns(runs []run, groups *level, b bins, from tick) {
 	for range runWindows {
 		for i := range runs {
@@ -32,7 +34,7 @@ func (m *Map) followRuns(runs []run, groups *level, b bins, from tick) {
 	}
 }
 
-// extend adds probes that are older than those of the run. It sorts them.
+// extend adds older probes to the run, newest first, until the run ends. It sorts older in place.
 func (r *run) extend(older []probe) {
 	slices.SortStableFunc(older, func(a, b probe) int { return cmp.Compare(b.at, a.at) })
 	for _, p := range older {

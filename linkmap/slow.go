@@ -10,13 +10,14 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// link is two groups in alphabetical order. They may be the same.
+// link is a pair of group names in alphabetical order. Both are the same for the link inside a
+// group.
 type link [2]string
 
 func linkOf(a, b string) link { return link{min(a, b), max(a, b)} }
 
-// linkBins sorts the probes by the linkIndex of their groups. It leaves out those from and to the
-// members for which skip returns true.
+// linkBins sorts the probes in the time range (from, until] into one bin for each linkIndex. It
+// leaves out probes from and to the members for which skip returns true.
 func (m *Map) linkBins(groups *level, from, until tick, skip func(*source) bool) bins {
 	n := len(groups.places)
 	return m.sortInto(n*n, from, until, func(prober, target *source, _ tick) int {
@@ -27,7 +28,8 @@ func (m *Map) linkBins(groups *level, from, until tick, skip func(*source) bool)
 	})
 }
 
-// links returns the probes of each link that has some, in both directions together.
+// links returns a Cell for each link that has probes in the time range (from, until]. Both
+// directions are combined, and slow hosts are left out.
 func (m *Map) links(from, until tick) map[link]Cell {
 	l := m.groupLevel(maxDepth)
 	b := m.linkBins(&l, from, until, func(s *source) bool { return s.slow })
@@ -40,25 +42,29 @@ func (m *Map) links(from, until tick) map[link]Cell {
 	return cells
 }
 
-// slowLink is a link whose median is above its range, or was so lately.
+// slowLink is a link whose median round trip is above its usual range, or recently was.
 type slowLink struct {
 	Cell
-	since, last  time.Time
-	episode      int  // links that became slow together have one number; 0 while it is too early to tell
-	needsRecheck bool // a slow host or a new range may explain it, so this judgement must find it slow again
+	since, last time.Time
+	// episode is shared by links that became slow together, which are reported as one finding. It
+	// is 0 until the link is reported.
+	episode int
+	// needsRecheck is set when a slow host or a new usual range may explain the slowness. The link
+	// is then dropped, unless the current call of Judge finds it slow again.
+	needsRecheck bool
 }
 
 // reported reports whether the link is part of a finding.
 func (s *slowLink) reported() bool { return s.episode != 0 }
 
-// slowPeriod is a past time in which a link was reported as slow. That time does not count as usual, because it would
-// hide the same fault for the next day.
+// slowPeriod is a past time range in which a link was reported as slow. The usual range is computed
+// without it, or a repeat of the same fault would look usual for the next day.
 type slowPeriod struct {
 	link
 	from, until tick
 }
 
-// slowCells returns the newest probes of each link that is above its usual range now.
+// slowCells returns a summary of the newest probes for each link that is above its usual range now.
 func (m *Map) slowCells(now time.Time) map[link]Cell {
 	groups := m.groupLevel(maxDepth)
 	from := m.tick(now.Add(-window*m.o.Interval - m.period()/2))
@@ -73,7 +79,7 @@ func (m *Map) slowCells(now time.Time) map[link]Cell {
 		c := cellOf(m.epoch, recent.bin(i))
 		c.Usual = m.usual.ranges[l]
 		switch {
-		case c.Usual.High == 0: // not known yet
+		case c.Usual.High == 0: // the usual range is not known yet
 		case c.Samples >= slowSamples && c.Unusual():
 			slow[l] = c
 		case c.Samples < slowSamples && c.Last > c.Usual.far():
@@ -92,11 +98,13 @@ func (m *Map) slowCells(now time.Time) map[link]Cell {
 	return slow
 }
 
-// slowOrLeft reports whether a member's probes say nothing about its links now. Members whose groups
-// have left share one group, although some were near and others distant.
+// slowOrLeft reports whether the search for slow links must ignore a member's probes. A slow host
+// is reported separately. Members that left with their whole group are all put into the group
+// "left", which mixes near and distant ones.
 func slowOrLeft(s *source) bool { return s.slow || s.State == memberlist.StateLeft }
 
-// findSlowLinks returns a finding for each episode.
+// findSlowLinks returns one finding for each episode, which is a set of links that became slow
+// together.
 func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
 	m.recordSlowLinks(now)
 	m.dropNormalLinks(now)
@@ -107,7 +115,7 @@ func (m *Map) findSlowLinks(now time.Time) (found []Finding) {
 	return found
 }
 
-// recordSlowLinks records the links that are above their ranges now.
+// recordSlowLinks stores in m.usual.slow the links that are above their usual ranges now.
 func (m *Map) recordSlowLinks(now time.Time) {
 	for l, c := range m.slowCells(now) {
 		s := cmp.Or(m.usual.slow[l], &slowLink{since: now})
@@ -118,10 +126,11 @@ func (m *Map) recordSlowLinks(now time.Time) {
 	}
 }
 
-// dropNormalLinks forgets the links that are no longer slow. A link that has been reported must
-// stay in its range for normalAfter.
+// dropNormalLinks forgets the links that are no longer slow. A link that has been reported is
+// forgotten only after it has stayed in its usual range for normalAfter.
 func (m *Map) dropNormalLinks(now time.Time) {
-	// With shorter intervals the same number of probes takes less time.
+	// Wait less if ProbeInterval is below a second, because the same number of probes arrives
+	// sooner.
 	scale := min(1, m.o.Interval.Seconds())
 	maps.DeleteFunc(m.usual.slow, func(l link, s *slowLink) bool {
 		if s.needsRecheck {
@@ -144,8 +153,8 @@ func (u *usualRanges) addEnded(p slowPeriod) {
 	u.ended = append(u.ended[surplus:], p)
 }
 
-// linksByEpisode returns the links to report. A link joins an episode when it has been slow for
-// slowAfter, or at once if it is clearly too slow.
+// linksByEpisode returns the links to report, grouped by slowLink.episode. A link is reported once
+// it has been slow for slowAfter, or at once if it is clearly too slow.
 func (u *usualRanges) linksByEpisode(now time.Time) map[int][]link {
 	episodes := map[int][]link{}
 	byName := func(a, b link) int { return slices.Compare(a[:], b[:]) }
@@ -162,7 +171,8 @@ func (u *usualRanges) linksByEpisode(now time.Time) map[int][]link {
 	return episodes
 }
 
-// episodeFinding describes an episode, with the numbers of the link that is furthest above its range.
+// episodeFinding returns the finding for the slow links of one episode. Its round trips are those
+// of the link that is furthest above its usual range.
 func (m *Map) episodeFinding(now time.Time, episode int, links []link) Finding {
 	f := m.cover(links)
 	f.ID = fmt.Sprint("slow ", episode)
@@ -182,8 +192,9 @@ func (m *Map) episodeFinding(now time.Time, episode int, links []link) Finding {
 	return f
 }
 
-// recheckLinksOf is called when a host of that group is first named as slow. Its probes may be all
-// that made the group's links slow, and such a link must not stay a finding for normalAfter.
+// recheckLinksOf marks the slow links of group for a recheck, when one of its hosts is first
+// reported as slow. That host alone may have made the links look slow, and then they must not stay
+// reported for normalAfter.
 func (u *usualRanges) recheckLinksOf(group string) {
 	for l, s := range u.slow {
 		if l[0] == group || l[1] == group {
@@ -192,7 +203,8 @@ func (u *usualRanges) recheckLinksOf(group string) {
 	}
 }
 
-// episodeFor returns the newest episode that began at about the same time as l or has one of its groups, or a new one.
+// episodeFor returns the episode that the slow link l joins: the newest one with a link that became
+// slow at about the same time or shares a group with l. If there is none, it starts a new episode.
 func (u *usualRanges) episodeFor(l link) (episode int) {
 	for other, s := range u.slow {
 		together := s.since.Sub(u.slow[l].since).Abs() < slowAfter
@@ -208,7 +220,9 @@ func (u *usualRanges) episodeFor(l link) (episode int) {
 	return episode
 }
 
-// cover returns the smallest link or group that all these links belong to, or else their ends.
+// cover returns a finding that locates these slow links: the smallest link or group that contains
+// them all. If there is none, it blames the whole network when over half of all links are slow, and
+// otherwise lists the groups at both ends.
 func (m *Map) cover(links []link) Finding {
 	for depth := max(1, m.depth); depth > 0; depth-- {
 		wide := func(l link) link { return linkOf(cut(l[0], depth), cut(l[1], depth)) }

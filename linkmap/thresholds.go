@@ -2,89 +2,95 @@ package linkmap
 
 import "time"
 
-// This file has the numbers that decide what the map fetches, keeps and reports. Most of them trade
-// speed against false alerts. Correctness rests on these relations, which TestThresholdsFitTogether
-// checks for a ProbeInterval of one second:
+// This file has the constants that decide what the map fetches, keeps and reports. Most of them
+// trade speed against false alerts. The following relations must hold, and
+// TestThresholdsFitTogether checks them for a ProbeInterval of one second:
 //
-//   - firstTail covers a window, so the first judgement has all of its probes.
+//   - firstTail covers a window, so the first call of Judge has a full window of probes.
 //   - longestPeriod is below a window, so the last window has probes from each log.
-//   - The longest window of a small cluster fits into keptWhole, so loss is never judged on thinned
-//     probes.
-//   - slowAfter is above a window, so a short and mild delay has left the window before it counts.
-//   - lookBack covers newNormal, so a new map can fetch the beginning of a fault that is not usual.
-//   - newNormal fills two slots and is below keptThin. A range ignores only the highest median, so
-//     it then includes the new latency, and the finding ends.
-//   - Slots of keptWhole/fewestSlots leave fewestMedians before a fault of half that time. So the
-//     first samples are enough to find it.
-//   - slowRun is enough for a median, and runWindows give that many probes to each link, even with
-//     maxGroups groups of one member.
-//   - normalAfter is above a round of those members, so their links do not recover between probes.
-//   - distantShare is below a half, where distant hosts begin to decide a median.
-//   - risenShare is below a half and slowHostShare, so it hides no fault of pairs that were quick.
-//   - lowestBase, networkBase and cutLoss rise in this order.
-//   - maxGroups fit into a Matrix.
+//   - The longest window of a small cluster fits into keptWhole, so loss is never computed from
+//     thinned probes.
+//   - slowAfter is above a window, so a short, mild delay leaves the window before it is reported.
+//   - lookBack covers newNormal, so a new map can fetch the beginning of any slowdown that is still
+//     too young to be usual.
+//   - newNormal covers two slots and is below keptThin. A usual range ignores only the highest
+//     median, so after newNormal it includes the new latency, and the finding ends.
+//   - With slots of keptWhole/fewestSlots, a fault that has lasted for keptWhole/2 has
+//     fewestMedians slots before it. So the first samples are enough to find that fault.
+//   - slowRun probes are enough for a median, and each link gets slowRun probes within runWindows,
+//     even with maxGroups groups of one member.
+//   - normalAfter is longer than maxGroups members need to probe each other once, so a slow link
+//     does not recover merely because it had no probe.
+//   - distantShare is below a half, the share at which distant hosts begin to decide a median.
+//   - risenShare is below a half and below slowHostShare, so the check for distant members hides no
+//     slowdown between members that were quick.
+//   - lowestBase < networkBase < cutLoss.
+//   - maxGroups groups fit into a Matrix.
 
 // quarters divides the factors that are given in quarters.
 const quarters = 4
 
-// What is fetched.
+// Fetching the probe logs. collect.go explains tails, samples and rows.
 const (
 	defaultRate = 256_000 // bytes a second
 
-	firstTail = 70 // ProbeIntervals, which fill a packet
+	firstTail = 70 // ProbeIntervals in a member's first tail; they fill one packet
 	lookBack  = 6 * time.Hour
 
-	// The time between two tails of a member grows with the cluster. Up to 1,000 members, the
-	// collector gets at most 33 tails a second.
+	// The period is the time between two requests for a member's new probes. It grows with the
+	// cluster, so that up to 1,000 members the map sends at most 33 of them a second.
 	periodPerMember = 30 * time.Millisecond
 	shortestPeriod  = 2 * time.Second
 	longestPeriod   = 30 * time.Second
 
-	// allSamples is how many packets of samples all members together send: 5.6 MB.
+	// allSamples is how many packets of samples the map fetches from all members together: 5.6 MB.
 	allSamples = 4000
 
-	// A row is needed from rowFrom members on, and fits into a packet up to MaxPlaces.
+	// rowFrom is the smallest cluster size at which the map fetches rows. Above MaxPlaces members,
+	// a row no longer fits into a packet.
 	rowFrom = 100
 
-	// A request and its answer take packetOverhead bytes besides Got. Until the answer is there, Got
-	// counts as estimatedAnswer.
+	// A request and its answer take packetOverhead bytes in addition to the log data. Until the
+	// answer arrives, the rate limiter assumes estimatedAnswer bytes of data.
 	packetOverhead  = 180
 	estimatedAnswer = 560
 
-	// requestBurst is how much of the rate one call of Requests may use in advance.
+	// requestBurst limits a burst of requests to the bytes that Options.Rate allows in this time.
 	requestBurst = 100 * time.Millisecond
 
-	// A member answers four requests at once, and then one a second. The map leaves one of the four
-	// to others.
+	// A member answers a burst of four requests, and then one a second. The map sends only
+	// quickRequests without waiting, which leaves one for other clients.
 	quickRequests   = 3
 	requestInterval = time.Second
 
-	// After a request without an answer, the pause doubles up to retryDoublings times. It ends at
-	// longestRetry or a period, whichever is longer.
+	// After each unanswered request the retry delay doubles, up to retryDoublings times. It is
+	// capped at longestRetry or one period, whichever is longer.
 	retryDoublings = 5
 	longestRetry   = 8 * time.Second
 
-	// silentAfter is how many requests in a row must fail before a member counts as silent.
+	// silentAfter is how many requests in a row must fail before the map assumes that a member has
+	// stopped sending its log.
 	silentAfter = 3
 
-	// plausibleBurst is by how many ProbeIntervals the probes of a log may be ahead of their pace.
+	// plausibleBurst is how many ProbeIntervals' worth of probes a log may report at once
+	// (Map.plausible).
 	plausibleBurst = 10
 )
 
-// What is kept.
+// Limits on what the map stores.
 const (
 	maxGroups = 128
 	maxDepth  = 4 // parts of a group's path
 
-	// All probes are kept for keptWhole, and some of them for keptThin.
+	// All probes are kept for keptWhole. After that they are thinned, and the rest is kept until
+	// the age keptThin.
 	keptWhole = 10 * time.Minute
 	keptThin  = 24 * time.Hour
 
-	// thinProbes is how many of the probes that are older than keptWhole the map keeps, of all
-	// members together.
+	// thinProbes is how many thinned probes the map keeps for all members together.
 	thinProbes = 2 << 20
 
-	// keptEnded is how many past periods of slow links the map remembers.
+	// keptEnded is how many past slowdowns of links the map remembers.
 	keptEnded = 256
 )
 
@@ -96,125 +102,133 @@ const (
 	unreachableAfter = 4
 )
 
-// Failed members and loss. blame.go explains the score.
+// Finding failed members and loss. A bad probe is one whose first ping got no ack. blame.go
+// explains the score.
 const (
-	// downFor is how long a failed member stays a finding.
+	// downFor is how long a dead member is reported.
 	downFor = time.Hour
 
-	// maxFindings is how many findings one rule makes at most.
+	// maxFindings limits the findings of each search: for dead hosts, for loss and for slow hosts.
 	maxFindings = 8
 
-	// window is how many ProbeIntervals of probes count. In that time each member makes and gets 60
-	// probes. For loss and slow hosts it is at least shortestWindow.
+	// window is how far back the search for faults looks, in ProbeIntervals. In that time each
+	// member sends and receives 60 probes. For loss and slow hosts the window is at least
+	// shortestWindow.
 	window         = 60
 	shortestWindow = 20 * time.Second
 
-	// With fewer than fewMembers the window is longer, so that there are enough other probes to
-	// compare with.
+	// In a cluster smaller than fewMembers the window is extended, so that there are enough healthy
+	// probes to compare with.
 	fewMembers = 16
 
-	// A probe is logged at its end, which is normalProbe ProbeIntervals after its first ping at most.
-	// At the worst health score it is longestProbe.
+	// A probe is logged when it ends. That is at most normalProbe ProbeIntervals after its first
+	// ping, or longestProbe at the worst health score.
 	normalProbe  = 2
 	longestProbe = 9
 
-	// caution keeps a healthy cluster without findings for days, although Judge runs every few
-	// seconds. knownCaution is enough for a fault that has been found before, because a mild fault
-	// would otherwise appear and disappear.
+	// caution is subtracted from each score. It is high enough that a healthy cluster has no
+	// finding for days, although Judge runs every few seconds. A fault that is already known needs
+	// only knownCaution, or a mild fault would keep appearing and disappearing.
 	caution      = 12
 	knownCaution = caution / 2
 
-	// A fault has ended if it would have hit over missedBad of the later probes, and the excess of
-	// these is below ordinaryExcess.
+	// A fault has ended if it should have made over missedBad of the later probes bad, but those
+	// probes look ordinary: their tally.excess is below ordinaryExcess.
 	missedBad      = 2 * caution
 	ordinaryExcess = caution / 4
 
-	// A candidate needs fewestBad bad probes. They must also stand out against the share lowestBase,
-	// which any network may lose.
+	// A place or link is blamed only if it has at least fewestBad bad probes, and their share is
+	// clearly above lowestBase, which even a healthy network may lose.
 	fewestBad  = 3
 	lowestBase = 0.002
 
-	// networkBase is the share of round trips that a whole network may lose without a finding. It is
-	// about 4 % of the packets.
+	// networkBase is the share of round trips that a whole network may lose without a finding. It
+	// is about 4 % of the packets.
 	networkBase = 0.08
 
-	// oneHostTenths is in how many of ten bad probes a host must take part to be blamed alone.
+	// A single host is blamed if it is at one end of at least oneHostTenths in ten bad probes.
 	oneHostTenths = 9
 
-	// A link counts as cut from the loss cutLoss on. For a split, its last cutProbes must all fail.
+	// A link is treated as cut if its loss is cutLoss or more. For a split, the last cutProbes
+	// probes of each link must all have failed.
 	cutLoss   = 0.8
 	cutProbes = 2 * fewestBad
 
-	// A member logs two received pings in a ProbeInterval at most. From fullLogQuarters/quarters on,
-	// its log may have left one out.
+	// A member logs at most two received pings in a ProbeInterval. If its log has
+	// fullLogQuarters/quarters pings an interval or more, it may have skipped one.
 	fullLogQuarters = 7
 
-	// fewestLegs is how many lost packets are needed to name a direction. With equal loss in both
-	// directions, all of them go the same way once in 500 times.
+	// fewestLegs is how many lost packets are needed to report a direction. With equal loss in both
+	// directions, the chance that all ten go the same way is 1 in 500.
 	fewestLegs = 10
 
-	// Loss has one direction if fewer than one in oneWayOdds lost packets go the other way. It has
-	// both if one in bothWaysOdds go each way.
+	// Loss is one-way if fewer than one in oneWayOdds lost packets go the other way. It is two-way
+	// if at least one in bothWaysOdds goes each way.
 	oneWayOdds   = 10
 	bothWaysOdds = 5
 
-	// Members that do not answer are still heard if they send a ping for every receivedOdds probes.
+	// Packets from unresponsive members are assumed to arrive if at least one of their pings is
+	// received for every receivedOdds unanswered probes.
 	receivedOdds = 4
 )
 
-// Usual ranges.
+// Learning the usual range of each link.
 const (
-	// The history is cut into slots of longestSlot. A short history is cut into fewestSlots, so
-	// that a fault of a few minutes leaves enough slots from before it.
+	// The history is cut into time slots, and each gives one median. A slot lasts longestSlot, or
+	// less if that gives under fewestSlots: even a fault of a few minutes needs healthy slots
+	// before it.
 	longestSlot  = 10 * time.Minute
 	shortestSlot = 2 * time.Second
 	fewestSlots  = 12
 
-	// Slots are shorter than trustedSlot in the first five minutes. A range then rests on a few round
-	// trips, so it goes on learning while its link is only a little above it.
+	// A usual range from slots shorter than trustedSlot (under five minutes of history) rests on
+	// few round trips. So it is still updated while its link is only slightly above it.
 	trustedSlot = 5 * time.Minute / fewestSlots
 
-	// A range needs fewestMedians. It goes from lowQuarters of the lowest to highQuarters of the
-	// highest, plus rangeMargin on each side. It begins no lower than the lowest divided by lowDivisor.
+	// A usual range needs the medians of fewestMedians slots. It goes from lowQuarters/quarters of
+	// the lowest median to highQuarters/quarters of the highest, plus rangeMargin on each side. It
+	// begins no lower than the lowest median divided by lowDivisor.
 	fewestMedians = 3
 	lowQuarters   = 3
 	highQuarters  = 5
 	rangeMargin   = 200 * time.Microsecond
 	lowDivisor    = 2
 
-	// distantShare is the share of a link's probes from which on distant hosts can decide its median.
+	// If distantShare or more of a link's probes go to distant hosts, the link's median may jump to
+	// their round trip.
 	distantShare = 0.35
 
-	// newNormal is how long a link stays slow before its new latency counts as usual.
+	// newNormal is how long a link must stay slow before its new latency becomes the usual one.
 	newNormal = 6 * time.Hour
 )
 
-// Slow links and hosts.
+// Finding slow links and hosts.
 const (
 	// A round trip is clearly too slow above farFactor times the usual one, plus farMargin.
 	farFactor = 2
 	farMargin = 5 * time.Millisecond
 
-	// The median of the last window is judged if it has slowSamples. A link is slow when that median
-	// has been too high for slowAfter. It is normal again when the median has been in its range for
-	// normalAfter.
+	// A link's median in the last window is used if it has slowSamples round trips. The link is
+	// reported when that median has been too high for slowAfter. It recovers when the median has
+	// been in its usual range for normalAfter.
 	slowSamples = 20
 	slowAfter   = 2 * time.Minute
 	normalAfter = 3 * time.Minute
 
 	// A link between small groups gets fewer than slowSamples in a window. It is slow if its newest
-	// slowRun round trips are all clearly too slow. The search for them goes back for runWindows.
+	// slowRun round trips are all clearly too slow. They must lie within the last runWindows
+	// windows.
 	slowRun    = 10
 	runWindows = 15
 
-	// A host is slow if slowSamples of its round trips, and slowHostShare of them, are clearly too
-	// slow. That share must be over distantOdds times the share among its oldest round trips.
-	// Otherwise the host is only distant.
+	// A host is slow if at least slowSamples of its round trips, and at least the share
+	// slowHostShare, are clearly too slow. That share must also be over distantOdds times the share
+	// among its oldest round trips, or the host is only distant.
 	slowHostShare = 0.4
 	distantOdds   = 3
 
-	// Pairs of members have become slower if risenShare of their probes have. For one link or host,
-	// at most comparedProbes are compared with the history.
+	// A slowdown is real if risenShare of the probes are slower than earlier probes between the
+	// same members. For one link or host, at most comparedProbes probes are compared in this way.
 	risenShare     = 0.3
 	comparedProbes = 200
 )
@@ -226,20 +240,21 @@ const (
 	clearAfter = time.Minute
 )
 
-// What a Peer makes of this node's own probes.
+// Peer's statistics of this node's own probes.
 const (
 	peerLossProbes = 32 // the bits of Peer.lost
-	peerSamples    = 5  // round trips that a range needs
+	peerSamples    = 5  // round trips needed for a usual range
 
-	// The range of a round trip reaches peerDeviations to each side. Upwards it reaches at least
-	// RTT/peerSpread and peerMargin. It begins no lower than RTT/peerLowDivisor.
+	// Peer.Usual is RTT plus or minus peerDeviations deviations. Its upper end is at least
+	// RTT/peerSpread and at least peerMargin above RTT. Its lower end is at least
+	// RTT/peerLowDivisor.
 	peerLowDivisor = 2
 	peerDeviations = 4
 	peerSpread     = 2
 	peerMargin     = time.Millisecond
 
-	// A sample moves RTT by 1/rttSmoothing of its distance, and the deviation by
-	// 1/deviationSmoothing. The deviation begins at RTT/firstDeviation.
+	// A new round trip has the weight 1/rttSmoothing in RTT, and 1/deviationSmoothing in the
+	// deviation. The deviation begins at RTT/firstDeviation.
 	rttSmoothing       = 8
 	deviationSmoothing = 4
 	firstDeviation     = 4

@@ -17,8 +17,8 @@ type Range struct {
 
 func (r Range) String() string { return human.Duration(r.Low) + " to " + human.Duration(r.High) }
 
-// rangeOf returns the range of the medians without the highest, a little widened. It ignores zeros,
-// and is zero with too few medians.
+// rangeOf returns the range that the medians span, without the highest one and slightly widened. It
+// ignores zeros, and returns the zero Range if too few medians remain.
 func rangeOf(medians []time.Duration) Range {
 	medians = slices.DeleteFunc(medians, func(d time.Duration) bool { return d == 0 })
 	if len(medians) < fewestMedians {
@@ -33,12 +33,13 @@ func rangeOf(medians []time.Duration) Range {
 	}
 }
 
-// far returns the round trip that is clearly too slow. A link above it is reported without waiting for slowAfter.
+// far returns the limit above which a round trip is clearly too slow. A link whose median is above
+// it is reported without waiting for slowAfter.
 func (r Range) far() time.Duration { return farAbove(r.High) }
 
 func farAbove(rtt time.Duration) time.Duration { return farFactor*rtt + farMargin }
 
-// usualRanges knows the usual range of each link, and which links have left it.
+// usualRanges holds the usual range of each link, and tracks the links that are above their range.
 type usualRanges struct {
 	ranges   map[link]Range // replaced, never modified
 	learned  time.Time
@@ -46,22 +47,23 @@ type usualRanges struct {
 	outdated bool          // older probes were fetched after ranges was computed
 	slow     map[link]*slowLink
 	episodes int
-	ended    []slowPeriod // the last keptEnded
+	ended    []slowPeriod // the last keptEnded slowdowns that are over
 }
 
-// linkSlot has the round trips of one link in one slot of the history.
+// linkSlot has the round trips of one link in one time slot of the history.
 type linkSlot struct {
 	from     tick
-	codes    []uint8 // sorted
+	codes    []uint8 // the round trips as probelog codes, sorted
 	p50, p75 time.Duration
 }
 
 // learnUsual computes the usual range of each link (a pair of groups), which is where its median
-// round trip has been in the last day. It cuts the history into slots, and takes the range of their
-// medians.
+// round trip has been in the last day. It cuts the history into time slots, and takes the range of
+// their medians.
 //
-// A fault must not become usual while it is younger than newNormal. So a link that is known to be
-// slow keeps its range, and beforeRise leaves out a fault that began before the map was made.
+// A slowdown must not become usual until it has lasted for newNormal. So a link that is known to be
+// slow keeps its old range, and beforeRise leaves out a slowdown that began before the map was
+// made.
 func (m *Map) learnUsual(now time.Time) {
 	u := &m.usual
 	if !u.outdated && now.Sub(u.learned) < u.slot {
@@ -71,14 +73,15 @@ func (m *Map) learnUsual(now time.Time) {
 	history := now.Sub(m.time(oldest))
 	u.slot = min(max(history/fewestSlots, shortestSlot), longestSlot)
 
-	// A link that has no round trips left is forgotten, unless a slow host is the reason.
+	// A link without round trips loses its range, unless they are missing because the probes of a
+	// slow host are ignored.
 	ranges := m.rangesOfSlowHosts()
 	for l, slots := range m.slotsByLink(now, oldest) {
 		slow := u.slow[l]
 		switch {
 		case slow == nil:
 		case u.mayBeUsual(slow):
-			slow.needsRecheck = true // it must be found slow again, with its new range
+			slow.needsRecheck = true // drop it unless it is also above its new range
 		case u.keepsRange(now, slow):
 			ranges[l] = u.ranges[l]
 			continue
@@ -86,7 +89,8 @@ func (m *Map) learnUsual(now time.Time) {
 		limit := m.tick(now.Add(-newNormal))
 		healthy := beforeRise(slots, limit)
 		ignoreIncidents(slotsFrom(healthy, limit))
-		ranges[l] = cmp.Or(rangeOfSlots(healthy), u.ranges[l]) // with too few slots the range stays
+		// With too few slots for a new range, keep the old one.
+		ranges[l] = cmp.Or(rangeOfSlots(healthy), u.ranges[l])
 	}
 	u.ranges = ranges
 	u.learned = now
@@ -104,8 +108,9 @@ func (m *Map) oldestProbe(now time.Time) tick {
 	return oldest
 }
 
-// rangesOfSlowHosts returns the present ranges of all links of the groups that have a slow host.
-// The probes of such a host do not count, and a link that has no others would lose its range.
+// rangesOfSlowHosts returns the current usual ranges of all links of the groups that have a slow
+// host. The probes of a slow host are ignored, so a link with no other probes would otherwise lose
+// its range.
 func (m *Map) rangesOfSlowHosts() map[link]Range {
 	ranges := map[link]Range{}
 	for _, s := range m.sources {
@@ -120,8 +125,9 @@ func (m *Map) rangesOfSlowHosts() map[link]Range {
 	return ranges
 }
 
-// mayBeUsual reports whether older probes have just arrived that can show that a slow link was
-// always so. A mild rise that has been reported is left alone, because beforeRise does not see it.
+// mayBeUsual reports whether to recompute a slow link's usual range, because newly fetched older
+// probes may show that it was always this slow. A mild slowdown that is already reported keeps its
+// range: it is too small for beforeRise to leave out, so the new range would hide it.
 func (u *usualRanges) mayBeUsual(s *slowLink) bool {
 	return u.outdated && (!s.reported() || s.P50 > s.Usual.far())
 }
@@ -134,16 +140,18 @@ func (u *usualRanges) keepsRange(now time.Time, s *slowLink) bool {
 	return now.Sub(s.since) < newNormal
 }
 
-// slotsByLink returns the slots of each link that has round trips, the newest first. A slot with
-// too few for a median is joined with the one before it. It leaves out the probes of slow hosts,
-// and the slots in which a link was reported as slow.
+// slotsByLink returns the time slots of each link that has round trips, newest first. A slot with
+// too few round trips for a median is merged with the next older one. It leaves out the probes of
+// slow hosts, and the slots in which the link was reported as slow.
 func (m *Map) slotsByLink(now time.Time, oldest tick) map[link][]linkSlot {
 	u := &m.usual
 	groups := m.groupLevel(maxDepth)
-	codes := make([][]uint8, len(groups.places)*len(groups.places)) // by linkIndex; not in a slot yet
+	// codes collects each link's round trips, by linkIndex, until there are enough for a slot.
+	codes := make([][]uint8, len(groups.places)*len(groups.places))
 	slots := map[link][]linkSlot{}
 
-	// The last window is left out, or a young map would learn a fault before it has judged it.
+	// Leave out the newest probes (at least one window), or a new map would learn a slowdown as
+	// usual before it could report it.
 	newest := m.tick(now.Add(-max(u.slot, window*m.o.Interval)))
 	oldest = max(oldest, m.tick(now.Add(-keptThin)))
 	for until := newest; until > oldest; until -= ticks(u.slot) {
@@ -161,7 +169,7 @@ func (m *Map) slotsByLink(now time.Time, oldest tick) map[link][]linkSlot {
 			}
 			l := groups.linkAt(i)
 			if _, known := slots[l]; !known {
-				slots[l] = nil // even without a slot, the link must not be forgotten
+				slots[l] = nil // keep the link's range even if it gets no slot
 			}
 			if wasSlow[l] {
 				codes[i] = codes[i][:0]
@@ -174,7 +182,8 @@ func (m *Map) slotsByLink(now time.Time, oldest tick) map[link][]linkSlot {
 	return slots
 }
 
-// slowBetween returns the links that were reported as slow in that time, and have recovered.
+// slowBetween returns the links that were reported as slow between from and until, and have since
+// recovered.
 func (u *usualRanges) slowBetween(from, until tick) map[link]bool {
 	links := map[link]bool{}
 	for _, e := range u.ended {
@@ -196,15 +205,16 @@ func slotOf(from tick, codes []uint8) linkSlot {
 	}
 }
 
-// beforeRise leaves out the newest slots for as long as they are far slower than the quickest ones.
-// It compares only the slots from limit on, so an older rise counts as usual.
+// beforeRise returns the slots from before a slowdown that is still going on: it drops the newest
+// slots for as long as they are far slower than the quickest ones. It compares only the slots since
+// limit, so an older rise is treated as usual.
 //
 //	100 ms          ┌──────────
 //	  1 ms  ────────┘
 //	        ├ kept ─┤         now
 //
-// It looks at p75 too, because one slow host of four has half of the probes. The median of such a
-// link is quick in some slots and slow in others.
+// It compares p75 as well as the median. One slow host among four takes part in half of the probes,
+// so the link's median is quick in some slots and slow in others.
 func beforeRise(slots []linkSlot, limit tick) []linkSlot {
 	recent := slotsFrom(slots, limit)
 	if len(recent) == 0 {
@@ -224,7 +234,7 @@ func beforeRise(slots []linkSlot, limit tick) []linkSlot {
 	return slots[lastQuick:]
 }
 
-// slotsFrom returns the slots from limit on. They share their memory with slots.
+// slotsFrom returns the slots that begin at or after limit. The result shares memory with slots.
 func slotsFrom(slots []linkSlot, limit tick) []linkSlot {
 	if i := slices.IndexFunc(slots, func(s linkSlot) bool { return s.from < limit }); i >= 0 {
 		return slots[:i]
@@ -232,9 +242,10 @@ func slotsFrom(slots []linkSlot, limit tick) []linkSlot {
 	return slots
 }
 
-// ignoreIncidents sets the medians that are far above the middle one to zero, which rangeOf ignores.
-// Otherwise a past slowdown that this map did not report would count as usual, and hide the next one.
-// The slots keep their round trips, because rangeOfSlots recognises distant hosts by them.
+// ignoreIncidents finds the slots whose median is far above that of the typical slot, and sets that
+// median to zero, which rangeOf ignores. Otherwise a past slowdown that this map did not report
+// would become usual, and hide the next one. The slots keep their round trips, because rangeOfSlots
+// needs them to recognise distant hosts.
 func ignoreIncidents(slots []linkSlot) {
 	if len(slots) == 0 {
 		return
@@ -254,8 +265,8 @@ func ignoreIncidents(slots []linkSlot) {
 
 // rangeOfSlots returns the range of the slots' medians, or zero if there are too few.
 //
-// If many of a link's probes always go to distant hosts, its median can jump to their round trip
-// at any time. Then the range includes that round trip.
+// If many of a link's probes always go to distant hosts, its median can jump to their round trip at
+// any time. The range is then extended to include that round trip.
 func rangeOfSlots(slots []linkSlot) Range {
 	var p50s, p75s []time.Duration
 	for _, s := range slots {
