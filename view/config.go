@@ -15,45 +15,49 @@ import (
 
 // Config has the settings of a member. It needs Roster or Expect.
 type Config struct {
-	// Roster returns the name of every process that may be running as a member, as the orchestrator knows them: also
-	// those that are starting, terminating or unreachable, and those that may return with their Dir. The group then
-	// bootstraps by itself, also after a lost quorum, when each name has answered and none has a lease.
+	// Roster returns the name of every process that may be running as a member, as the orchestrator
+	// knows them: also those that are starting, terminating or unreachable, and those that may
+	// return with their Dir. The group then bootstraps by itself, also after a lost quorum, when
+	// each name has answered and none has a lease.
 	//
 	// With the default Lease, jobs run again within 14 s once the roster has dropped the lost
 	// processes, the new ones have found each other, and the cancelled jobs have returned.
 	//
 	// An extra name only delays a bootstrap. A missing name can give two leaders, so the answer
 	// must come from a consistent read: not from DNS, a cache or Memberlist.Members. Package
-	// kubernetes has a Roster. The calls come one at a time, and ctx ends after 10 s. A member
-	// with a Roster does not use Expect.
+	// kubernetes has a Roster. The calls come one at a time, and ctx ends after 10 s. A member with
+	// a Roster does not use Expect.
 	Roster func(ctx context.Context) ([]string, error)
 
-	// Expect is how many members must meet to bootstrap the group. Set it to the number of replicas. With a lower
-	// value, that many members without state (new, or restarted without Dir) bootstrap a second group if they cannot reach
-	// the first: see Status.Exposed. With 0 this member joins a group, and only [Group.Found] begins one.
+	// Expect is how many members must meet to bootstrap the group. Set it to the number of
+	// replicas. With a lower value, that many members without state (new, or restarted without Dir)
+	// bootstrap a second group if they cannot reach the first: see Status.Exposed. With 0 this
+	// member joins a group, and only [Group.Found] begins one.
 	Expect int
 
-	// Dir is a folder for this member alone, which Start makes. With it the group survives a restart of a quorum of the
-	// voters while others are missing. Never copy it, or restore it from a backup. Empty keeps no state.
+	// Dir is a folder for this member alone, which Start makes. With it the group survives a
+	// restart of a quorum of the voters while others are missing. Never copy it, or restore it from
+	// a backup. Empty keeps no state.
 	Dir string
 
 	// Zone is a rack or a site that may fail as a whole. The voters are spread over the zones.
 	Zone string
 
-	// Lease is how long a failed member's keys have no holder: 3 s by default, from 0.3 s to 5 minutes. It must be
-	// above the sum of twice the longest pause of the process, thirty round trips, and thirty writes to Dir.
-	// In a rollout, allow three leases between two members, and Drain plus ten leases for Leave.
-	// The group takes a new Lease or Voters when all members have the same.
+	// Lease is how long a failed member's keys have no holder: 3 s by default, from 0.3 s to 5
+	// minutes. It must be above the sum of twice the longest pause of the process, thirty round
+	// trips, and thirty writes to Dir. In a rollout, allow three leases between two members, and
+	// Drain plus ten leases for Leave. The group takes a new Lease or Voters when all members have
+	// the same.
 	Lease time.Duration
 
-	// Drain is how long a function of Lead or Own may take to return once the group has cancelled it:
-	// 30 s by default. In a planned handover its member keeps its lease and its other keys meanwhile,
-	// and the next holder waits. After that time the member logs an error, drains its other jobs and is expelled,
-	// so the late job may run twice unless it obeys [Lease].
+	// Drain is how long a function of Lead or Own may take to return once the group has cancelled
+	// it: 30 s by default. In a planned handover its member keeps its lease and its other keys
+	// meanwhile, and the next holder waits. After that time the member logs an error, drains its
+	// other jobs and is expelled, so the late job may run twice unless it obeys [Lease].
 	Drain time.Duration
 
-	// Standby makes this member follow the views and perhaps vote, but own no key and not lead, until
-	// [Group.SetStandby] ends that. It is for gateways, and for a process that warms up.
+	// Standby makes this member follow the views and perhaps vote, but own no key and not lead,
+	// until [Group.SetStandby] ends that. It is for gateways, and for a process that warms up.
 	Standby bool
 
 	// Voters is the maximum number of members that vote in Raft: 1, 3, 5 (the default) or 7.
@@ -62,11 +66,12 @@ type Config struct {
 	// Slog gets the log. Nil means slog.Default().
 	Slog *slog.Logger
 
-	// MetricLabels are added to the metrics memberlist.view.*, which go to the global instance of go-metrics.
+	// MetricLabels are added to the metrics memberlist.view.*, which go to the global instance of
+	// go-metrics.
 	MetricLabels []metrics.Label
 }
 
-// forever keeps sums of durations from overflowing.
+// forever caps Config.Drain, so that sums of durations do not overflow.
 const forever = 10 * 365 * 24 * time.Hour
 
 func (c *Config) forCore(name string) (conf core.Config, err error) {

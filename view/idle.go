@@ -6,10 +6,11 @@ import (
 	"sync"
 )
 
-// maxReturned bounds the keys that calls remembers after their Own has returned.
+// maxReturned is the maximum number of keys in calls.returned.
 const maxReturned = 4096
 
-// calls counts the running calls of Own, to find the keys that this member holds and nobody works on.
+// calls counts the running calls of Own by key. It finds idle keys: this member holds them, but no
+// longer calls Own for them, so their jobs run nowhere.
 type calls struct {
 	mu       sync.Mutex
 	running  map[string]int
@@ -42,7 +43,8 @@ func (c *calls) end(key string) {
 	c.returned[key] = true
 }
 
-// idle returns the sorted keys whose calls have returned, and that this member holds.
+// idle returns the sorted keys that this member holds although all their calls of Own have
+// returned.
 func (c *calls) idle(d *driver) []string {
 	c.mu.Lock()
 	keys := slices.Collect(maps.Keys(c.returned))
@@ -57,8 +59,8 @@ func (c *calls) idle(d *driver) []string {
 	return keys
 }
 
-// Forget says that a key needs no job any more, for example because its tenant was deleted. Call it after Own has
-// returned. The key then does not count as idle.
+// Forget says that a key needs no job any more, for example because its tenant was deleted. Call it
+// after Own has returned. The key then does not count as idle.
 func (g *Group) Forget(key string) {
 	c := g.reporter.calls
 	c.mu.Lock()

@@ -23,7 +23,7 @@ type link struct {
 	dir     *disk.Dir              // nil without Config.Dir
 	write   func(*wire.File) error // dir.Write, which a test may delay
 	dropped *atomic.Int64
-	changed signal // the members of list have changed
+	changed signal // raised when the members of list change
 }
 
 func (l *link) receive(b []byte) {
@@ -36,14 +36,16 @@ func (l *link) receive(b []byte) {
 	}
 }
 
-// isLossy reports whether memberlist hides a member because it loses most packets. Enough of its repeated renewals
-// would arrive for it to keep its keys, or to lose and regain them in turn.
+// isLossy reports whether memberlist hides a member because it loses most packets. The core must
+// ignore such a member's lease renewals. Otherwise enough retries would arrive for the member to
+// keep its keys, or to lose and regain them repeatedly.
 func (l *link) isLossy(name string) bool {
 	why, _ := l.list.Explain(name)
 	return why.LossPercent > 0
 }
 
-// sendLoop sends messages and starts writes. The core asks for one write at a time, and keeps the messages that rely on it.
+// sendLoop sends the core's messages and starts its writes to the disk. The core asks for one write
+// at a time, and holds back the messages that depend on that write.
 func (l *link) sendLoop() {
 	var writes sync.WaitGroup
 	defer writes.Wait()
@@ -57,12 +59,14 @@ func (l *link) sendLoop() {
 				l.driver.step(func(c *core.Core) { c.Wrote(err) })
 			})
 		}
-		var own [][]byte // come last, because they can let Leave return
+		// Messages to this member itself are delivered last, because they can let Leave return.
+		var own [][]byte
 		for _, out := range messages {
 			if b := out.Message.Encode(); out.To == l.name {
 				own = append(own, b)
 			} else {
-				l.channel.Send(&memberlist.Node{Name: out.To}, b) // an error is a lost message, which the core repeats
+				// Ignore an error: it is like a lost message, which the core repeats.
+				l.channel.Send(&memberlist.Node{Name: out.To}, b)
 			}
 		}
 		for _, b := range own {
@@ -71,7 +75,7 @@ func (l *link) sendLoop() {
 	}
 }
 
-// eventLoop wakes peerLoop.
+// eventLoop wakes peerLoop at each membership event.
 func (l *link) eventLoop() {
 	for l.driver.ctx.Err() == nil {
 		_, events := l.list.Subscribe(l.driver.ctx)
@@ -81,8 +85,9 @@ func (l *link) eventLoop() {
 	}
 }
 
-// peerLoop sleeps unless the core needs the peers. Then it also looks without an event, because a member that opens or
-// closes its channel causes none.
+// peerLoop passes the current peers to the core, but only while the core needs them. It polls in
+// addition to waiting for events, because a member that opens or closes its channel causes no
+// event.
 func (l *link) peerLoop() {
 	for l.driver.sleep(l.driver.toFindPeers, nil) {
 		lease := l.findPeers()

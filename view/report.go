@@ -17,13 +17,16 @@ import (
 )
 
 const (
-	maxChanges     = 16 // in Status
+	maxChanges     = 16 // maximum length of Status.Changes
 	maxLoggedNames = 10
-	repeatAfter    = time.Minute     // of a line about a fault that lasts
-	rolloutStep    = 5 * time.Minute // a surge above Expect that lasts longer without a new view is no rollout
+	// repeatAfter is the time between two log lines about a lasting fault.
+	repeatAfter = time.Minute
+	// rolloutStep is how long the log waits, without a new view, before it warns that more than
+	// Expect members run. That is normal for a short time during a rollout.
+	rolloutStep = 5 * time.Minute
 )
 
-// reporter turns the core's notes into log lines and metrics, on a goroutine of its own.
+// reporter turns the core's events into log lines and metrics, on a goroutine of its own.
 type reporter struct {
 	driver  *driver
 	name    string
@@ -32,15 +35,15 @@ type reporter struct {
 	node    *meter.Meter
 	calls   *calls
 	dropped atomic.Int64
-	changes []viewstatus.Change // the driver's lock guards it
+	changes []viewstatus.Change // guarded by the driver's lock
 
-	logged                             map[string]time.Time // by the constant text of the line
+	logged                             map[string]time.Time // when each message was last logged
 	noLease, idle, leaderless, exposed condition
-	number                             uint64 // of the last view
+	number                             uint64 // number of the last view
 	warnedExposed, overdue             bool
 }
 
-// condition is a state that is worth a line in the log only if it lasts.
+// condition tracks since when a state has held, so that it is logged only if it lasts.
 type condition struct{ since time.Time }
 
 func (c *condition) lasts(holds bool, d time.Duration) bool {
@@ -77,7 +80,8 @@ func (r *reporter) started(conf *Config, encrypted bool) {
 	if conf.Expect > 0 && conf.Roster == nil {
 		r.log.Info("view: started; no second group can begin while no more than Expect members run", "expect", conf.Expect)
 	}
-	// An alert sees the first increase of a counter only if the counter existed before.
+	// Create the counters at 0, because an alert sees the first increase of a counter only if the
+	// counter existed before.
 	r.count("changes", 0, "joined", "left", "failed")
 	r.count("epochs", 0, "founded", "joined", "met")
 	r.count("lapses", 0, "")
@@ -212,7 +216,8 @@ func (r *reporter) gauges(s Status) {
 	set("voters_spare", float32(s.Spare))
 }
 
-// count adds n for each reason. The empty reason stands for a counter without that label.
+// count adds n to a counter, once for each value of the label "reason". An empty value omits the
+// label.
 func (r *reporter) count(name string, n int, reasons ...string) {
 	for _, reason := range reasons {
 		var labels []metrics.Label
@@ -230,7 +235,7 @@ func (r *reporter) seldom(level slog.Level, text string, args ...any) {
 	}
 }
 
-// emit reports to the global sink, and to that of the node if it has one.
+// emit sends a metric to the global sink, and to the node's own sink if it has one.
 func (r *reporter) emit(method func(meter.Sink, []string, float32, []metrics.Label), name string, value float32, labels ...metrics.Label) {
 	key := []string{"memberlist", "view", name}
 	method(metrics.Default(), key, value, slices.Concat(r.labels, labels))

@@ -1,7 +1,9 @@
-// Package kubernetes has a roster for view.Config: the pods of a label selector, read from the API server.
+// Package kubernetes has a roster for view.Config: the pods of a label selector, read from the API
+// server.
 //
-// Each member must have the name of its pod, and the pod's service account must be allowed to list pods. The file
-// deploy/kubernetes-view.yml has that Role and a Deployment. The package uses only the standard library.
+// Each member must have the name of its pod, and the pod's service account must be allowed to list
+// pods. The file deploy/kubernetes-view.yml has that Role and a Deployment. The package uses only
+// the standard library.
 package kubernetes
 
 import (
@@ -32,14 +34,16 @@ const (
 
 // Config says which pods to list. Inside a pod, only Selector is needed.
 type Config struct {
-	// Selector is a label selector such as "app=worker". It must match every pod that runs a member, of all
-	// revisions and colours, and no other pod.
+	// Selector is a label selector such as "app=worker". It must match every pod that runs a
+	// member, of all revisions and colours, and no other pod.
 	Selector string
 
-	// Server is the URL of the API server. The default comes from KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT.
+	// Server is the URL of the API server. The default comes from KUBERNETES_SERVICE_HOST and
+	// KUBERNETES_SERVICE_PORT.
 	Server string
 
-	// AccountDir has the files token, ca.crt and namespace. The default is the pod's service account.
+	// AccountDir has the files token, ca.crt and namespace. The default is the pod's service
+	// account.
 	AccountDir string
 }
 
@@ -47,9 +51,10 @@ type Config struct {
 // no server yet. It fails if it cannot read them, if Selector is empty, or if it has no HTTPS
 // address of the server, as outside a pod.
 //
-// The function makes a consistent read, and returns the names of the pods, also of terminating and unreachable ones.
-// It leaves out only pods that certainly run no process: those that have ended, and those for which there is no node.
-// Such a pod may return with a persistent volume, so do not put view.Config.Dir on one.
+// The function makes a consistent read, and returns the names of the pods, also of terminating and
+// unreachable ones. It leaves out only pods that certainly run no process: those that have ended,
+// and those for which there is no node. Such a pod may return with a persistent volume, so do not
+// put view.Config.Dir on one.
 func Roster(conf Config) (func(context.Context) ([]string, error), error) {
 	if strings.TrimSpace(conf.Selector) == "" {
 		return nil, errors.New(`kubernetes: Selector is empty; give the labels of the group's pods, such as "app=worker"`)
@@ -68,7 +73,8 @@ func Roster(conf Config) (func(context.Context) ([]string, error), error) {
 		return nil, err
 	}
 	return func(ctx context.Context) ([]string, error) {
-		a, err := readAccount(dir) // each time, because the kubelet rotates the token and the CA
+		// Read the account for each call, because the kubelet rotates the token and the CA.
+		a, err := readAccount(dir)
 		if err != nil {
 			return nil, err
 		}
@@ -102,7 +108,7 @@ func readAccount(dir string) (*account, error) {
 	return &account{texts[0], texts[1], &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}, nil
 }
 
-// page is a part of a list of pods, or the server's error.
+// page is one answer of the API server: a part of the list of pods, or an error.
 type page struct {
 	Kind, Message string
 	Metadata      struct{ Continue string }
@@ -120,13 +126,15 @@ type pod struct {
 
 type condition struct{ Type, Status string }
 
-// mayRun does not trust the phase Pending, because a node that is cut off reports nothing.
+// mayRun reports whether the pod may have a running process. That includes the phase Pending,
+// because a Kubernetes node that is cut off cannot report that the pod has started.
 func (p *pod) mayRun() bool {
 	unschedulable := p.Spec.NodeName == "" && slices.Contains(p.Status.Conditions, condition{"PodScheduled", "False"})
 	return !unschedulable && p.Status.Phase != "Succeeded" && p.Status.Phase != "Failed"
 }
 
-// list sends no resourceVersion, so the server answers with the most recent state. All pages are of that moment.
+// list returns the names of the matching pods that may be running. It sends no resourceVersion, so
+// the server answers with its most recent state, and all pages belong to that snapshot.
 func (a *account) list(ctx context.Context, server *url.URL, selector string) (names []string, err error) {
 	pods := server.JoinPath("api/v1/namespaces", a.namespace, "pods")
 	query := url.Values{"labelSelector": {selector}, "limit": {pageSize}}
@@ -149,7 +157,8 @@ func (a *account) list(ctx context.Context, server *url.URL, selector string) (n
 	return nil, fmt.Errorf("kubernetes: the list of the pods %q has more than %d pages", selector, maxPages)
 }
 
-// get follows no redirect and uses no proxy, so the token goes only to the API server.
+// get fetches one page. It follows no redirect and uses no proxy, so that the token goes only to
+// the API server.
 func (a *account) get(ctx context.Context, address string) (*page, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {

@@ -33,7 +33,7 @@
  * - With one key, acked and settled are those of that key: a Settlement that does not name the key counts for it.
  * - With STANDBY, member 0 goes on and off standby at any time, and a view may have it on standby at any time.
  *
- * Left out: founding and other epochs, changes of the committee or of L, raised tokens, and all liveness.
+ * Left out: founding and other epochs, changes of the voter set or of L, raised tokens, and all liveness.
  * write.pml has the stored state.
  */
 
@@ -388,6 +388,6 @@ init {
 	}
 	do
 	:: d_step { tick() }
-	:: d_step { EMPTY_SEAT && voted[2] > 0 -> voted[2] = 0 } /* A voter returns without its state, and keeps its seat. */
+	:: d_step { EMPTY_SEAT && voted[2] > 0 -> voted[2] = 0 } /* A voter returns without its state, and remains a voter. */
 	od
 }

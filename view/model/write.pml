@@ -15,7 +15,7 @@
  * - A new coordinator gives the entry its own term, which stands for the empty entry that Raft appends.
  * - A voter counts its own vote and entry before they are stored, which is the worst case.
  *
- * Left out, and checked by the simulator: changes of the committee, epochs, raised tokens, and all liveness.
+ * Left out, and checked by the simulator: changes of the voter set, epochs, raised tokens, and all liveness.
  */
 
 hidden byte SOLE;

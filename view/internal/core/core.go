@@ -1,22 +1,31 @@
-// Package core is the protocol of one member of a group. It has no clock, socket, file, goroutine or lock.
+// Package core is the protocol of one member of a group. It has no clock, socket, file, goroutine
+// or lock.
 //
-// A step is Advance, any inputs, and Run. Take then returns what to write and to send.
+// The caller drives it in steps. A step is a call of Advance, any inputs, and a call of Run. Take
+// then returns what to write and to send.
+//
+// A view is an agreed member list, and an epoch is the time from one bootstrap of the group to the
+// next. A view is settled when no process with a lease uses an older one. A key moves to its new
+// owner only then.
 //
 //	member.go       every member renews its lease, and learns the views
-//	rights.go       which keys it holds; drain.go: how its jobs end
-//	founder.go      without a lease it looks for a group, or founds an epoch; roster.go: by the orchestrator's list
+//	rights.go       which keys a member holds
+//	drain.go        how its cancelled jobs end
+//	founder.go      a member without a lease looks for a group, or bootstraps one
+//	roster.go       the bootstrap with the orchestrator's list of processes
 //	voter.go        a few members run Raft; raftlog.go has their log
-//	coordinator.go  Raft's leader coordinates the group
-//	renewal.go      it grants leases
-//	settle.go       it says which view is settled
-//	cut.go          it proposes views; crashloop.go: without names that keep failing
-//	seats.go        it keeps the committee complete
-//	lossy.go        it hands over if it loses most packets; members that do get no lease
-//	gate.go         which messages wait for a write
-//	rules.go        standby members and raised tokens, and how a group switches them on
-//	times.go        the times, as fractions of the lease, and the relations that safety rests on
+//	coordinator.go  Raft's leader is the coordinator of the group
+//	renewal.go      the coordinator grants leases,
+//	settle.go       announces which view is settled,
+//	cut.go          proposes new views,
+//	crashloop.go    keeps out members that fail repeatedly,
+//	voterset.go     replaces voters,
+//	lossy.go        and steps down if it loses most packets; lossy members get no lease
+//	gate.go         which messages wait for a write to the disk
+//	rules.go        standby members and raised tokens, and how a group enables them
+//	times.go        the times, as fractions of the lease, and the relations that safety needs
 //
-// view/model has the rules of leases and settling in Promela.
+// view/model has a Promela model of leases and settled views.
 package core
 
 import (
@@ -31,16 +40,16 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// Config is what a member is started with.
+// Config has the settings with which a member starts.
 type Config struct {
 	Name, Zone string
 	Expect     int
-	Roster     bool // the caller answers TakeRosterRequest
+	Roster     bool // the caller can list all processes that may be running
 	Standby    bool
 	Drain      time.Duration
 	Settings   state.Settings
-	Durable    bool       // the caller writes the file
-	Stored     *wire.File // nil if there is none
+	Durable    bool       // the caller stores the state in a file
+	Stored     *wire.File // the file of an earlier run, or nil
 	Rand       *rand.Rand
 }
 
@@ -50,12 +59,13 @@ type Core struct {
 	member   member
 	founder  founder
 	gate     gate
-	voter    *voter        // nil unless this member has had a seat in this epoch
+	voter    *voter        // nil unless it has been a Raft voter since the last bootstrap
 	writeAt  time.Duration // when the last write began
-	restored bool          // the voter has begun with stored state
+	restored bool          // the voter was restored from the file
 }
 
-// New returns a member whose monotonic time is 0. It fails if Raft refuses the stored state.
+// New returns a member whose monotonic time is 0, and whose wall clock shows wall. It fails if Raft
+// refuses the stored state.
 func New(conf Config, wall time.Duration) (c *Core, err error) {
 	c = &Core{node: node{rand: conf.Rand, peers: []string{conf.Name}, dirty: true, now: origin, wall: wall, crashes: crashes{}}}
 	if conf.Roster {
@@ -80,9 +90,10 @@ func New(conf Config, wall time.Duration) (c *Core, err error) {
 	return c, err
 }
 
-// Advance begins a step.
+// Advance sets the current time. Call it before each batch of inputs.
 func (c *Core) Advance(t Time) {
-	// The monotonic clock may stop while the host is suspended. A holder counts that time too.
+	// The monotonic clock may stop while the host is suspended. Detect that by the wall clock,
+	// because the lease runs out during that time too.
 	now := origin + t.Mono
 	wallPassed := t.Wall - c.wall
 	monoPassed := now - c.now
@@ -94,7 +105,7 @@ func (c *Core) Advance(t Time) {
 	c.member.expire()
 }
 
-// Run does what is due, and returns the monotonic time of the next step.
+// Run does what is due, and returns the monotonic time at which to call it again.
 func (c *Core) Run() time.Duration {
 	c.wake = c.now + c.summary.Lease
 	if c.writeErr != nil && c.due(c.writeAt+c.summary.Lease) {
@@ -111,8 +122,9 @@ func (c *Core) Run() time.Duration {
 	return c.wake - origin
 }
 
-// Take returns the messages to send now, and the file if it has changed and no write is under way. The caller must write
-// the file and then call Wrote. It goes on calling Take meanwhile.
+// Take returns the messages to send now. It also returns the state file if that needs writing and
+// no write is under way. The caller writes the file and then calls Wrote, and keeps calling Take
+// meanwhile.
 func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 	c.dirty = c.dirty && c.self.Durable
 	if c.needsWrite() {
@@ -126,20 +138,20 @@ func (c *Core) Take() (file *wire.File, messages []Outgoing) {
 		}
 	}
 	if c.writeErr != nil && c.summary.Rev == 1 && c.summary.IsVoter(c.self.Disk) {
-		c.outbox = nil // nobody may learn of an epoch that its founder could forget
+		c.outbox = nil // a founder must not announce an epoch that it could not store
 	}
 	return file, c.release()
 }
 
 func (c *Core) needsWrite() bool { return c.dirty && c.gate.writing == nil }
 
-// Pending reports whether Take and Notes have something to return.
+// Pending reports whether Take and Events have something to return.
 func (c *Core) Pending() (take, events bool) {
 	return c.needsWrite() || len(c.outbox)+len(c.gate.freed) > 0, len(c.events) > 0
 }
 
-// Wrote takes the result of a write. After an error the voter stands still until a write succeeds, so no other
-// member learns what the file lacks.
+// Wrote takes the result of a write. After an error the voter sends and handles nothing until a
+// write succeeds, so that no other member relies on state that is missing from the file.
 func (c *Core) Wrote(err error) {
 	if (err == nil) != (c.writeErr == nil) {
 		c.emit(Event{Kind: Wrote, Err: err})
@@ -159,17 +171,20 @@ func (c *Core) Wrote(err error) {
 	c.withVoter(func(v *voter) { v.acknowledge(&c.gate.stored) })
 }
 
-// NeedsPeers reports whether SetPeers matters now. A member with a lease and without a seat needs only the committee.
+// NeedsPeers reports whether the caller should keep calling SetPeers. A non-voter talks only to the
+// voters, so it needs no peer list while its lease is being renewed.
 func (c *Core) NeedsPeers() bool { return !c.member.served() || c.summary.IsVoter(c.self.Disk) }
 
-// SetPeers takes the sorted names of the members that have a channel, with this one, and those that memberlist suspects. It keeps both.
+// SetPeers sets the peers: the sorted names of memberlist's members that run this protocol,
+// including this one. suspects are the peers that memberlist suspects. SetPeers keeps both
+// arguments.
 func (c *Core) SetPeers(names []string, suspects map[string]bool) {
 	before := c.peers
 	c.peers, c.founder.suspects = names, suspects
 	c.withVoter(func(v *voter) { v.peersChanged(before) })
 }
 
-// Handle takes a message, which it may change and keep.
+// Handle processes a received message. It may modify and keep m.
 func (c *Core) Handle(m *wire.Message) {
 	switch {
 	case m.Kind == wire.Hello:
@@ -200,8 +215,9 @@ func (c *Core) handleRaft(m *wire.Message) {
 	c.withVoter(func(v *voter) { v.handleRaft(r, state.Voter{ID: r.GetFrom(), Name: m.From, Disk: m.Disk}) })
 }
 
-// withVoter calls f if this member can vote. Raft panics when a message contradicts its log, as after a file was
-// restored from a backup. The member then goes on as one that has lost its state.
+// withVoter calls f if this member can vote. Raft panics when a message contradicts its log, for
+// example after the file was restored from a backup. withVoter recovers from that, and the member
+// continues as if it had lost its stored state.
 func (c *Core) withVoter(f func(*voter)) {
 	if c.voter == nil || c.writeErr != nil {
 		return
@@ -217,7 +233,7 @@ func (c *Core) withVoter(f func(*voter)) {
 	}
 }
 
-// Panic is a panic of Raft or of the code around it.
+// Panic is a recovered panic of Raft or of the code that calls it.
 type Panic struct {
 	Value any
 	Stack string

@@ -9,19 +9,21 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// burst is the changes that wait for the next view. That view waits until no more changes come, and until no member
-// is in doubt. These are the two watermarks of Rapid (Suresh and others, ATC 2018), in time instead of counts.
+// burst tracks the changes that wait for the next view, so that many joins or failures at once make
+// one view and move each key once. The view waits until no more changes come, and until no member
+// is late, that is, possibly about to fail. These are the two watermarks of Rapid (Suresh and
+// others, ATC 2018), measured in time instead of counts.
 type burst struct {
 	size    int           // how many changes wait; 0 between bursts
 	failed  int           // how many of these are failures
 	beganAt time.Duration // when the first change came, or the first failure if there is one
 	grewAt  time.Duration // when the last change came
 
-	callAt, calledAt time.Duration // when the roll call began, and its last round
+	callAt, calledAt time.Duration // when members were first and last asked to renew at once
 }
 
-// update takes the numbers of changes and of failures that wait now. The first failure starts the
-// burst anew and begins a roll call, because other members may have failed at the same time.
+// update records how many changes and failures wait for the next view. The first failure restarts
+// the wait. Other members may have failed too, so all are then asked to renew their leases at once.
 func (b *burst) update(now time.Duration, size, failed int) {
 	if b.size == 0 {
 		b.beganAt = now
@@ -39,13 +41,16 @@ func (b *burst) update(now time.Duration, size, failed int) {
 	b.failed = failed
 }
 
-// end lets the next change begin a new burst. A roll call goes on.
+// end closes the current batch of membership changes. It keeps callAt, so that silent members are
+// still asked to renew their leases.
 func (b *burst) end() {
 	b.size = 0
 	b.failed = 0
 }
 
-// markGone makes members fail unless they answer a roll call. It never shortens a lease, because a firewall can fake a death.
+// markGone marks the members for which gone returns true. The next view expels them unless they
+// renew their leases first. markGone never shortens a lease, because a firewall can make a running
+// member look dead.
 func (c *coordinator) markGone(gone func(*process) bool) {
 	for _, p := range c.processes {
 		if p.member && gone(p) {
@@ -55,7 +60,8 @@ func (c *coordinator) markGone(gone func(*process) bool) {
 	}
 }
 
-// rollCall asks the members that have not spoken since the call began to renew, at growing intervals.
+// rollCall finds out quickly which members still run, by asking them to renew their leases now. It
+// asks the silent ones again at growing intervals, for one lease at most.
 func (c *coordinator) rollCall() {
 	if c.now-c.callAt > c.lease() {
 		return
@@ -77,7 +83,8 @@ func (c *coordinator) nextRollCall() time.Duration {
 	return c.calledAt + rollCallInterval(c.lease(), c.calledAt-c.callAt)
 }
 
-// missesRollCall reports whether a process has not renewed since the last roll call began.
+// missesRollCall reports whether p has been silent since all members were asked to renew their
+// leases at once.
 func (c *coordinator) missesRollCall(p *process) bool { return p.renewedAt < c.callAt }
 
 // cut collects joins, departures and other changes, and proposes them to Raft as one view when no
@@ -107,9 +114,9 @@ func (c *coordinator) mayPropose(change *state.Change) bool {
 	return !isFirstView || c.mayBegin(change)
 }
 
-// hasTooManyUnsettled reports whether only departures may make further views. A drain of too many keys to
-// name keeps views from settling, and members keep only maxViews. The second half of those is
-// reserved for departures.
+// hasTooManyUnsettled reports whether so many old views are still in use that only a departure may
+// make a new one. The limit is half of the maxViews that members keep. Old views pile up while too
+// many cancelled jobs are still running.
 func (c *coordinator) hasTooManyUnsettled() bool {
 	unsettled := c.state().Number - max(c.settled, c.partial.View)
 	return c.settled > 0 && unsettled >= maxViews/2
@@ -117,9 +124,9 @@ func (c *coordinator) hasTooManyUnsettled() bool {
 
 func removesMembers(change *state.Change) bool { return len(change.Failed)+len(change.Left) > 0 }
 
-// planProposal reports whether the burst has waited long enough. If not, it makes the coordinator
-// run again when the wait ends. The burst waits first for a pause in the changes and for some
-// distance from the last view, and then for the members in doubt.
+// planProposal reports whether it is time to propose the collected changes as a view. If not, it
+// schedules a run for that time. It waits until changes stop coming, and for minViewInterval after
+// the last view. With hasLate, it also waits for members that may be about to fail.
 func (c *coordinator) planProposal(hasLate bool) (due bool) {
 	lease := c.lease()
 	batchEnd := min(c.grewAt+batchDelay(lease), c.beganAt+maxBatchTime(lease))
@@ -130,15 +137,16 @@ func (c *coordinator) planProposal(hasLate bool) (due bool) {
 	return batchIsOver
 }
 
-// pendingChange returns how the view should change, how many changes that is, and whether the view
-// should wait for a member in doubt.
+// pendingChange returns how the view should change, and how many changes that is. hasLate advises
+// waiting, because a member may be about to fail or still awaits its lease.
 func (c *coordinator) pendingChange() (change *state.Change, size int, hasLate bool) {
 	change = new(state.Change)
 	staying, asking := c.addDepartures(change)
 
 	hasLate = slices.ContainsFunc(staying, c.mayFailSoon)
 	if !hasLate && !removesMembers(change) {
-		// A row of joins must not keep a member on a slow link from its lease.
+		// Also wait until all members have a lease for the newest view. Otherwise a series of joins
+		// could keep a member on a slow link from ever getting one.
 		hasLate = slices.ContainsFunc(staying, c.awaitsLease)
 	}
 
@@ -160,7 +168,7 @@ func (c *coordinator) pendingChange() (change *state.Change, size int, hasLate b
 }
 
 // addDepartures adds to a change the members that have left or failed. It returns the other
-// members, and the processes that ask for a place.
+// members, and the processes that ask to join.
 func (c *coordinator) addDepartures(change *state.Change) (staying, asking []*process) {
 	for _, p := range c.processes {
 		switch {
@@ -179,29 +187,31 @@ func (c *coordinator) addDepartures(change *state.Change) (staying, asking []*pr
 	return staying, asking
 }
 
-// wantsToJoin reports whether a process outside the view has lately asked to join it.
+// wantsToJoin reports whether a process outside the view has asked to join within applicantSilence.
 func (c *coordinator) wantsToJoin(p *process) bool {
 	return p.ready && !p.leaving && c.now-p.verifiedAt < applicantSilence(c.lease())
 }
 
-// mayJoin reports whether the group can use a process. One that cannot write would return to its
-// former epoch at a restart, so it stays out of a first view.
+// mayJoin reports whether a process may join the view. One that cannot write its state stays out of
+// a new group's first view, because a restart would return it to its old group.
 func (c *coordinator) mayJoin(p *process) bool {
 	unfitToFound := p.unfit && c.state().Number == 0
 	return !unfitToFound && !c.isTooOld(p)
 }
 
-// mayFailSoon reports whether a member is late with its renewal, or with its answer to a roll call.
+// mayFailSoon reports whether a member is late in renewing its lease, or has ignored a request to
+// renew at once.
 func (c *coordinator) mayFailSoon(p *process) bool {
 	return c.now-p.verifiedAt > lateSilence(c.lease()) || c.missesRollCall(p)
 }
 
-// awaitsLease reports whether a member has got no lease in the newest view yet.
+// awaitsLease reports whether p is a member that has not been granted a lease since the newest
+// view.
 func (c *coordinator) awaitsLease(p *process) bool {
 	return p.member && p.granted < c.state().Number
 }
 
-// admit returns those of the asking processes that get a place beside the staying members.
+// admit returns those of the asking processes that may join the staying members in the next view.
 func (c *coordinator) admit(staying, asking []*process, failed []uint64, maySwitch bool) (admitted []*process) {
 	if len(asking) == 0 {
 		return nil
@@ -220,7 +230,7 @@ func (c *coordinator) admit(staying, asking []*process, failed []uint64, maySwit
 		switch {
 		case taken[p.name], len(taken) >= state.MaxMembers:
 		case othersWork && c.onProbation(p.name, failsNow[p.name]): // it may be in a crash loop
-		case p.standby && !maySwitch && len(c.state().Members) > 0: // it would get keys
+		case p.standby && !maySwitch && len(c.state().Members) > 0: // the old format has no standby
 		default:
 			taken[p.name] = true
 			admitted = append(admitted, p)

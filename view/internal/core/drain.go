@@ -8,30 +8,36 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-// A cancelled job may take a while to return. Its member keeps the lease meanwhile, and names the key in its
-// renewals. So only that key waits:
+// When the core revokes a job, the caller cancels it. The job may take a while to return, which is
+// called draining. Its member keeps the lease meanwhile, and lists the key in its renewals, so that
+// only this key waits. A job that passes the drain limit is overdue, and its member has itself
+// expelled so that the key can move:
 //
-//	cancelled          drain limit              only overdue jobs remain
+//	revoked            drain limit              only overdue jobs remain
 //	├── draining ──────┼── the member's other ──┼── it acknowledges no view, and is expelled
 //	                       jobs drain too
 //
-// The other jobs drain first, because they would run twice if the lease ended under them.
+// The other jobs drain before the expulsion, because they would run twice if the lease ended while
+// they are running.
 
-// maxNamed is how many keys a renewal names, so that it fits into a packet. With more, the whole view waits.
+// maxNamed is how many keys of still-stopping jobs fit into one lease request. With more such jobs,
+// every key that changes owner waits for them.
 const maxNamed = 128
 
-// drainer has the time limit of a member's cancelled jobs.
+// drainer tracks the jobs that were cancelled (revoked) but have not returned, and their time
+// limit.
 type drainer struct {
 	drain   time.Duration // Config.Drain
-	limit   time.Duration // drain at first; see returned
-	resetAt time.Duration // when limit falls back to drain, unless a job drains
+	limit   time.Duration // the current limit: drain, unless member.returned has raised it
+	resetAt time.Duration // when limit falls back to drain, unless a job is draining
 	ending  int           // how many jobs are revoked
 	overdue int           // how many of these have passed the limit
 }
 
 func (m *member) revoke(key string, h *hold) {
 	if h.revoked == 0 {
-		extensionOver := m.ending == 0 && m.clock() > m.resetAt // a slow job may have raised the limit: see returned
+		// A slow job may have raised the limit. Reset it once that extension has expired.
+		extensionOver := m.ending == 0 && m.clock() > m.resetAt
 		if extensionOver || m.leaving {
 			m.limit = m.drain
 		}
@@ -42,7 +48,8 @@ func (m *member) revoke(key string, h *hold) {
 	}
 }
 
-// markOverdue runs before each regular renewal.
+// markOverdue marks the cancelled jobs that have not returned within the time limit. It runs before
+// each regular lease renewal.
 func (m *member) markOverdue() {
 	if m.overdue == m.ending {
 		return
@@ -58,15 +65,17 @@ func (m *member) markOverdue() {
 	}
 }
 
-// stuck reports whether this member waits for its expulsion, so that other members get the keys of its overdue jobs.
+// stuck reports whether all remaining jobs were cancelled and have failed to return in time. The
+// member then waits to be expelled, so that others get the keys of these jobs.
 func (m *member) stuck() bool { return m.overdue > 0 && m.overdue == len(m.holds) }
 
-// abstains reports whether a bootstrap need not wait for this member to take a place.
+// abstains reports whether this member will not ask to join, so that a bootstrap need not wait for
+// it.
 func (m *member) abstains() bool { return m.stuck() || m.resigned() }
 
-// returned follows the end of a revoked job. An overdue job that returns was slow, not hung, and the limit grows.
-// Otherwise each return of an expelled member would cause a handover that expels the next one.
-// For a while, the limit is twice the time that the job took to drain.
+// returned records that a cancelled job has returned. If it exceeded the time limit, jobs are slow
+// rather than hung, so the limit rises for a while to twice what this one took. Otherwise each
+// handover of the key would get the next member expelled.
 func (m *member) returned(h *hold) {
 	if h.overdue {
 		m.overdue--
@@ -75,15 +84,17 @@ func (m *member) returned(h *hold) {
 	if m.clock()-h.revoked > m.drain {
 		m.resetAt = m.clock() + m.limit + relapse
 	}
-	m.renewAt = min(m.renewAt, m.clock()+returnReportDelay(m.summary.Lease)) // other members wait for this update
+	// Report the return soon, because the key's next owner waits for it.
+	m.renewAt = min(m.renewAt, m.clock()+returnReportDelay(m.summary.Lease))
 	m.ending--
 	if m.ending == 0 {
 		m.renewNow()
 	}
 }
 
-// acked returns the oldest view on which this member still acts. If that is not the newest, partial says which
-// keys are behind. A member that wants to be expelled acknowledges no view.
+// acked returns the oldest view that this member's jobs still use. If that is not the newest view,
+// partial lists the keys of the jobs that use older ones. A member that wants to be expelled
+// acknowledges no view, and acked returns 0.
 func (m *member) acked() (oldest uint64, partial state.Settlement) {
 	if m.stuck() || m.withdraws() {
 		return 0, partial

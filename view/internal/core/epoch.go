@@ -7,11 +7,13 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// unknownViews is how many views an earlier epoch may have had beyond those that a founder
-// remembers. It matters only if the founder's wall clock is behind.
+// unknownViews keeps fencing tokens rising across a new bootstrap, even if the wall clock is
+// behind. Each view raises the token by one, and the old group may have had this many views that
+// this member never saw.
 const unknownViews = 100_000
 
-// hello returns what this member remembers of the group. A voter can know more than it has learned as a member.
+// hello returns a Hello with what this member remembers of the group. It uses the voter's Raft
+// state if that is newer than what the coordinator has sent.
 func (c *Core) hello() *wire.Message {
 	o := c.summary
 	if v := c.voter; v != nil && c.writeErr == nil && v.state().Rev > o.Rev {
@@ -33,7 +35,7 @@ func (c *Core) handleHello(m *wire.Message) {
 		return
 	}
 	if m.Epoch != c.epoch && m.Has(wire.Leaving) && m.Summary.Size == 0 {
-		return // all have left that group, and its voters are about to go
+		return // all members have left that group, and its voters are about to stop
 	}
 	olderStillRuns := m.Epoch < c.epoch && m.Has(wire.Call|wire.Leased)
 	rivalEpoch := m.Epoch > c.epoch || olderStillRuns
@@ -58,10 +60,13 @@ func (c *Core) handleHello(m *wire.Message) {
 	}
 }
 
-// adopt gives up the lease, the seat and the views for a higher epoch. An epoch always comes with its committee, so
-// that this member cannot help to found another one beside it.
+// adopt moves this member to a more recently bootstrapped group (a higher epoch), and gives up its
+// lease, vote and views. It also learns that group's voters, so that it cannot help to bootstrap a
+// rival.
 func (c *Core) adopt(epoch uint64, o *state.Summary) {
-	if c.offset > 0 { // the clock does not lift the new epoch above raised tokens
+	// A new group's fencing tokens start from the clock, but Group.Advance may have raised the old
+	// ones above that. So ask the new group for higher tokens.
+	if c.offset > 0 {
 		c.floor = max(c.floor, min(c.epoch+c.summary.Number+c.offset+unknownViews, state.MaxToken))
 	}
 	c.offset = 0
@@ -76,13 +81,15 @@ func (c *Core) adopt(epoch uint64, o *state.Summary) {
 	c.founder.reset()
 }
 
-// found begins an epoch with this member as its only voter. The first view waits for size members. No key has a
-// holder for one lease after that, because a member out of sight may have a lease of an earlier epoch.
+// found bootstraps a new group with this member as its only voter. The first view waits for size
+// members. Nobody holds a key for one lease after that view, because an unreachable member may
+// still have a lease from the old group.
 func (c *Core) found(size int) {
 	self := state.Voter{ID: 1, Name: c.self.Name, Zone: c.self.Zone, Disk: c.self.Disk}
 	first := &state.State{Summary: state.Summary{Rev: 1, Size: size, Settings: c.self.Wants, VoterSet: []state.Voter{self}}}
 	log := firstLog(&state.Machine{State: first, NextVoterID: 2, Wait: max(first.Lease, c.summary.Lease), WaitFor: 1})
-	// The random part tells two founders of one instant apart. The clock has passed it before the first token is used.
+	// The epoch's number is the wall clock plus a random part, which tells two simultaneous
+	// founders apart. The clock has passed that number before the first token is used.
 	spread := c.rand.Uint64N(micros(epochSpread(first.Lease)))
 	aboveOldTokens := c.epoch + c.summary.Number + unknownViews
 	c.adopt(max(micros(c.wall), aboveOldTokens)+spread, &first.Summary)
@@ -92,7 +99,8 @@ func (c *Core) found(size int) {
 
 func micros(d time.Duration) uint64 { return uint64(max(0, d.Microseconds())) }
 
-// Found asks the members in sight for their leases, and founds an epoch if none has one.
+// Found begins a manual bootstrap: it starts a new group unless a peer reports a lease. Later calls
+// of Run and Handle fill in the result.
 func (c *Core) Found() *Founding {
 	f := &c.founder
 	if f.manual == nil {

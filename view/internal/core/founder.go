@@ -11,19 +11,20 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// founder decides when an epoch begins. Members that get no lease report to the lowest name in sight, and that
-// member decides.
+// founder is the part of the core that decides when to bootstrap a group, that is, to found an
+// epoch. Members that get no lease send reports (Hello messages) to the peer with the lowest name,
+// and that peer decides.
 type founder struct {
 	*node
 	expect   int
 	suspects map[string]bool
-	refused  report            // the last with an epoch that is too far ahead
-	reports  map[string]report // state.MaxMembers at most
-	manual   *Founding         // of the program, while it runs
-	ended    uint64            // counts the orders
+	refused  report            // the last report whose epoch was too far ahead
+	reports  map[string]report // by sender; state.MaxMembers at most
+	manual   *Founding         // the running call of Found, or nil
+	ended    uint64            // counts the completed calls of Found
 
 	helloAt, evaluateAt time.Duration
-	stuckSince          time.Duration // since when all in sight have been without a lease
+	stuckSince          time.Duration // since when all peers have been without a lease
 }
 
 type report struct {
@@ -31,7 +32,7 @@ type report struct {
 	at time.Duration
 }
 
-// Founding is a call of Found.
+// Founding is the state of a manual bootstrap, which Found begins.
 type Founding struct {
 	Done    bool
 	Refusal string // why no epoch has begun
@@ -56,7 +57,7 @@ func (f *founder) handleReport(m *wire.Message) {
 	}
 }
 
-// run returns the number of members with which to found an epoch now, or 0.
+// run decides whether to bootstrap a group now. It returns the group's size, or 0 for no.
 func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 	lease := f.summary.Lease
 	if f.manual != nil {
@@ -75,12 +76,15 @@ func (f *founder) run(m *member, hello func() *wire.Message) (size int) {
 	return f.evaluate()
 }
 
-// sendHellos reports to the lowest name in sight, and looks for a group.
+// sendHellos sends this member's state to the peer with the lowest name, which decides on a
+// bootstrap. It also asks other peers, to find a running group.
 func (f *founder) sendHellos(m *member, hello func() *wire.Message) {
 	f.send(f.peers[0], hello())
-	f.send(f.peers[f.rand.IntN(len(f.peers))], hello()) // it answers if it knows more
+	// Also report to a random peer, which answers if it knows a newer epoch or State.
+	f.send(f.peers[f.rand.IntN(len(f.peers))], hello())
 	if m.tries > maxGoodTries {
-		// Status needs these answers, because memberlist may take many seconds to find a failure.
+		// Ask the voters, so that Status can show which are reachable. memberlist may take many
+		// seconds to detect a failure.
 		for _, s := range f.summary.VoterSet {
 			f.ask(s.Name, hello())
 		}
@@ -98,7 +102,9 @@ func (f *founder) ask(name string, hello *wire.Message) {
 	f.send(name, hello)
 }
 
-// runManual does not take silence for consent, because a firewall may drop only this member's packets.
+// runManual decides on a bootstrap that the program has asked for with Found. Every peer that is
+// not suspect must answer. A silent one may still have a lease, because a firewall may drop only
+// this member's packets.
 func (f *founder) runManual(hello func() *wire.Message) (size int) {
 	lease, silent := f.summary.Lease, ""
 	if !f.every(&f.helloAt, manualAskInterval(lease)) {
@@ -127,7 +133,8 @@ func (f *founder) endManual(refusal string) {
 	f.ended++
 }
 
-// evaluate is the rule for founding without an operator.
+// evaluate decides on an automatic bootstrap if Config.Roster is not set. It returns the size of
+// the new group, or 0.
 func (f *founder) evaluate() (size int) {
 	size = f.gathered()
 	if size == 0 {
@@ -138,25 +145,27 @@ func (f *founder) evaluate() (size int) {
 	voters := f.summary.VoterSet
 	mayHaveState := len(voters) - count(voters, f.lostState)
 	if mayHaveState <= len(voters)/2 {
-		return size // there is no committee, or it can never decide again
+		return size // there are no voters, or too few have their state to form a majority
 	}
 	absent := count(voters, func(s state.Voter) bool { return f.isUnavailable(s.Name) })
 	waitedLong := f.now-f.stuckSince > stuckVotersTimeout(f.summary.Lease)
 	if absent <= len(voters)/2 && f.anyVoterLostState() && waitedLong {
-		// Voters have lost their state while the committee changed, and the rest cannot elect. The first view
-		// waits until all in sight have given up their seats.
+		// Some voters have lost their state during a change of the voter set, and the rest cannot
+		// elect a leader. The first view waits until all peers have given up their old votes.
 		return len(f.participants())
 	}
 	return 0
 }
 
-// anyVoterLostState also counts the former voters of a joint consensus.
+// anyVoterLostState reports whether a voter has restarted without its state. It includes the
+// outgoing voters of a joint consensus.
 func (f *founder) anyVoterLostState() bool {
 	return slices.ContainsFunc(slices.Concat(f.summary.VoterSet, f.summary.Outgoing), f.lostState)
 }
 
-// gathered returns how many members a founding needs, if all in sight report here and are that many. Otherwise it
-// returns 0. A group that was larger than Expect may be running on its other members, so all of them are needed.
+// gathered returns the size of the group to bootstrap, or 0 unless all peers have reported and
+// there are enough of them. An old group that was larger than Expect must be complete, because its
+// missing members may still be running it.
 func (f *founder) gathered() int {
 	if f.justStartedAlone() || f.peers[0] != f.self.Name || slices.ContainsFunc(f.peers, f.isUnavailable) {
 		return 0
@@ -172,21 +181,24 @@ func (f *founder) gathered() int {
 	return max(expect, f.summary.Size)
 }
 
-// justStartedAlone reports whether the program may still be about to join a cluster that has a group.
+// justStartedAlone reports whether this member has no other peer and has run for less than a lease.
+// Its program may still be about to join a cluster that has a group.
 func (f *founder) justStartedAlone() bool { return len(f.peers) == 1 && f.now-origin < f.summary.Lease }
 
-// participants returns the reports of those that could join a first view. Members that FlapHold keeps out of sight are among them.
+// participants returns the reports of the members that could join a first view. That includes
+// members that memberlist hides because of FlapHold.
 func (f *founder) participants() []report {
 	return slices.DeleteFunc(slices.Collect(maps.Values(f.reports)), func(r report) bool { return f.isUnavailable(r.From) })
 }
 
-// isUnavailable reports whether a first view could not count on a member.
+// isUnavailable reports whether a member cannot take part in a bootstrap: it is silent, is leaving,
+// or has reported a fault such as a failing disk.
 func (f *founder) isUnavailable(name string) bool {
 	r, ok := f.reports[name]
 	return !ok || r.Has(wire.Unfit|wire.Leaving)
 }
 
-// lostState reports whether a voter has come back without its state.
+// lostState reports whether a voter has restarted without its stored state.
 func (f *founder) lostState(s state.Voter) bool {
 	r, ok := f.reports[s.Name]
 	return ok && r.Disk != s.Disk

@@ -9,45 +9,55 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// A message waits until the state in which it was made is on disk, unless it stays true when a crash undoes the write.
-// Only the messages that keep leases alive make use of that exception:
+// A crash must not undo what a member has told others. So a message waits until the state that
+// produced it is on disk, unless the message stays true when a crash loses the write. Only the
+// messages that keep leases alive use that exception, so that a slow disk ends no lease:
 //
-//   - A renewal speaks for a process, which a crash ends. The seats and the size of the group need not be stored:
-//     a member that forgets them is like one that never heard of them, and no founder may assume that all have.
-//   - The answer to a heartbeat says that the voter has not voted in a later term. The term on disk is never the
-//     higher one, so that stays true. It acknowledges no entry.
-//   - The coordinator's heartbeats and answers tell of its term and of committed entries, so they need both on disk.
-//     Votes, entries and their acknowledgements wait, so a majority has stored both. That an entry is committed need
-//     not be stored, because each later coordinator finds it in its log, and assumes that all members have leases.
+//   - A renewal describes a process, and a crash ends that process. The voter set and the size of
+//     the group need not be stored first: a member that forgets them is like one that never learned
+//     them, and no founder may assume that all members know them.
+//   - The answer to a heartbeat says that the voter has not voted in a later term. That stays true,
+//     because the term on disk is never above the one in memory. The answer acknowledges no entry.
+//   - The coordinator's heartbeats and answers refer to its term and to committed entries, so both
+//     must be on disk. Votes, entries and their acknowledgements always wait, so a majority has
+//     stored both. The commit index need not be stored, because each later coordinator finds the
+//     entry in its log, and assumes that all members have leases.
 //
-// Changes of the committee need one more reason. Raft changes the committee when it applies the entry, and so a voter
-// that forgot a commit would restart with an older committee. That is safe only while it is at most one change behind
-// its log. The log and the commit index are in one file, and entries wait for that file. So a voter that has stored or
-// sent the entry of a change has also stored that the change before it is committed.
+// A change of the voters needs one more argument. Raft changes the voters when it applies the
+// entry, so a voter that forgot a commit would restart with an older voter set. That is safe only
+// while the set is at most one change behind the log. This holds, because the log and the commit
+// index are in one file, and entries wait for that file: a voter that has stored or sent the entry
+// of a change has also stored that the previous change is committed.
 //
-// Four limits remain. Nothing passes a change of the basis. A State that lets a voter's Leave return waits, because
-// a coordinator that forgot it would need that voter again. Nothing passes the write after a failed one, because the
-// file is unknown. And nothing passes a write that has taken a whole lease, so that a member whose disk hangs loses
-// its office and its seat.
+// The exception does not apply in four cases:
 //
-// view/model/write.pml has the part of this rule that concerns Raft.
+//   - The write changes a field of the type basis.
+//   - The message has a State that lets a voter's Leave return. A coordinator that forgot this
+//     State would need that voter again.
+//   - The previous write has failed, so the contents of the file are unknown.
+//   - The write has taken a whole lease. A member whose disk hangs thus stops being the coordinator
+//     and a voter.
+//
+// view/model/write.pml models the part of this rule that concerns Raft.
 
 // gate holds the messages that wait for the disk.
 type gate struct {
-	stored  fileState  // of the last write that succeeded
-	writing *fileState // of the write under way, or nil
-	covered []Outgoing // wait for that write
-	later   []Outgoing // wait for the one after it
-	freed   []Outgoing // their write has succeeded
+	stored  fileState  // what the last successful write has stored
+	writing *fileState // what the write in progress stores, or nil
+	covered []Outgoing // messages that wait for the write in progress
+	later   []Outgoing // messages that wait for the next write
+	freed   []Outgoing // messages whose write has succeeded
 }
 
-// basis is what a later epoch relies on: who is bound to this one, which tokens it must exceed, and how long leases last.
+// basis is the state that must be on disk before any message is sent, because a later bootstrap
+// relies on it: this member's group, the fencing tokens to exceed, and the length of a lease.
 type basis struct {
 	disk, epoch, offset, floor uint64
 	settings                   state.Settings
 }
 
-// fileState is what the rule needs to know of a file, or of the state in memory.
+// fileState summarizes the state on disk or in memory. Comparing the two shows which messages must
+// wait for a write.
 type fileState struct {
 	basis
 	voterID, term uint64
@@ -69,7 +79,8 @@ func (c *Core) currentFileState() fileState {
 	return s
 }
 
-// passes reports whether m may leave during a write. now may be newer than m, which can only hold m back.
+// passes reports whether m may be sent while a write is in progress. The parameter now is the state
+// in memory. If that is newer than m, the worst result is a needless delay.
 func (c *Core) passes(m *wire.Message, now *fileState) bool {
 	stored := &c.gate.stored
 	hangs := c.now-c.writeAt >= c.summary.Lease
@@ -77,7 +88,7 @@ func (c *Core) passes(m *wire.Message, now *fileState) bool {
 		return false
 	}
 	switch {
-	case m.Kind == wire.Renew, m.From != c.self.Name: // the latter is only passed on
+	case m.Kind == wire.Renew, m.From != c.self.Name: // a renewal, or a forwarded message
 		return true
 	case m.Kind == wire.Answer:
 		hasState := m.State != nil || len(m.Changes) > 0
@@ -90,20 +101,24 @@ func (c *Core) passes(m *wire.Message, now *fileState) bool {
 	return false
 }
 
-// backs reports whether the file s has all that a coordinator has decided. In its own term, its log only grows.
+// backs reports whether the state on disk, s, is recent enough for the coordinator to send. s must
+// have the same term, token offset and settings as the state in memory, and all committed entries.
+// Comparing indexes is enough, because a leader's log only grows during its term.
 func (s *fileState) backs(now *fileState) bool {
 	sameTerm := s.voterID == now.voterID && s.term == now.term
 	sameTokensAndSettings := s.applied.Offset == now.applied.Offset && s.applied.Settings == now.applied.Settings
 	return sameTerm && sameTokensAndSettings && now.commit <= s.last
 }
 
-// dismisses reports whether a voter of the State before may go once it knows the State after, see member.left.
+// dismisses reports whether the change from before to after can let a voter's Leave return: it
+// removes a voter, or leaves the view empty.
 func dismisses(before, after *state.State) bool {
 	removed := func(s state.Voter) bool { return !after.IsVoter(s.Disk) }
 	return len(after.Members) == 0 || slices.ContainsFunc(before.VoterSet, removed) || slices.ContainsFunc(before.Outgoing, removed)
 }
 
-// release empties the outbox, and returns the messages that may leave now.
+// release empties the outbox. It returns the messages that may be sent now, and holds the others
+// until the disk write has ended.
 func (c *Core) release() []Outgoing {
 	g := &c.gate
 	free, fresh := g.freed, c.outbox
@@ -127,7 +142,8 @@ func (c *Core) release() []Outgoing {
 	return free
 }
 
-// wrote ends the write under way, and returns the messages that must be judged again. A failure drops all that wait.
+// wrote ends the disk write in progress, and returns the messages that may have to wait for
+// another. A failed write drops all waiting messages.
 func (g *gate) wrote(err error) (again []Outgoing) {
 	if err == nil && g.writing != nil {
 		g.stored = *g.writing

@@ -2,12 +2,14 @@ package core
 
 import "time"
 
-// HoldsVote reports whether the group may still count on this member's vote. The last members keep seats that nobody needs.
+// HoldsVote reports whether the group may still need this member's vote. The last members to leave
+// remain voters, but an empty group does not need them.
 func (c *Core) HoldsVote() bool { return c.summary.IsVoter(c.self.Disk) && !c.member.viewIsEmpty() }
 
-// LeaveExtension returns how much longer Leave should wait when its time is up. A vote moves in several changes of the
-// State, which slow disks prolong, so a voter waits for three leases after each. Answered renewals are no progress: they
-// would keep a voter for ever whose vote nobody can take.
+// LeaveExtension returns how much longer Leave should wait after its timeout. Replacing a voter
+// takes several changes of the State, which slow disks delay. So a voter waits for three leases
+// after each change. Lease renewals are not progress, or a voter that nobody can replace would wait
+// for ever.
 func (c *Core) LeaveExtension() time.Duration {
 	if !c.summary.IsVoter(c.self.Disk) {
 		return 0

@@ -10,12 +10,16 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// This file moves keys and the coordinator's office away from a member that loses most packets. memberlist hides such
-// a member only after several leases, so the coordinator also measures its own loss: all leases depend on it.
+// This file moves keys and the coordinator's role away from a member that loses most packets (a
+// lossy member). memberlist hides such a member only after several leases. That is too late if it
+// is the coordinator, on which all leases depend, so the coordinator also measures its own loss.
 
-// HandleLossy is Handle for a sender that memberlist hides because it loses most packets. Its renewals are dropped, but
-// it still votes, and can still leave. It may have entries without which no other voter can be elected. So it is accepted
-// as the coordinator after a lease without one, and refused again once it answers, when it has passed those entries on.
+// HandleLossy is Handle for a sender that memberlist hides because it loses most packets. The
+// sender's renewals are dropped, but it still votes, and can still leave.
+//
+// Its attempts to lead Raft are dropped too, unless no coordinator has answered for a lease. In
+// that case it may have log entries without which no other voter can be elected. Once it answers
+// renewals as the coordinator, it has passed those entries on, and its attempts are dropped again.
 func (c *Core) HandleLossy(m *wire.Message) {
 	hasCoordinator := c.member.clock()-c.member.answered < c.summary.Lease
 	switch {
@@ -30,25 +34,26 @@ func claimsLeadership(m *wire.Message) bool {
 	return slices.Contains([]pb.MessageType{pb.MsgPreVote, pb.MsgHeartbeat, pb.MsgApp, pb.MsgSnap}, decodeRaft(m.Raft).GetType())
 }
 
-// Shares of answered heartbeats on the best path to a voter. Only that path counts, because other voters may have failed.
+// Thresholds for the share of heartbeats that the best voter answers. Only the best voter is
+// considered, because the others may have failed.
 const (
 	wellShare  = 0.95
 	lossyShare = 0.4
-	firstShare = 0.6 // neither
+	firstShare = 0.6 // the initial value, between the two thresholds
 )
 
-// heartbeats is how well the other voters answer the coordinator.
+// heartbeats measures how well the other voters answer the coordinator's Raft heartbeats.
 type heartbeats struct {
 	paths   []*path
-	wasWell bool          // in this term
-	lossyAt time.Duration // the last tick below lossyShare
+	wasWell bool          // the best share was above wellShare at some time in this term
+	lossyAt time.Duration // the last tick at which the best share was below lossyShare
 }
 
 // path counts the heartbeats to one voter.
 type path struct {
 	to             state.Voter
 	sent, answered int     // since the last tick
-	share          float64 // that was answered: a moving average over about four ticks
+	share          float64 // the answered share: a moving average over about four ticks
 	answeredAt     time.Duration
 }
 
@@ -73,7 +78,8 @@ func (h *heartbeats) answered(now time.Duration, id uint64) {
 	}
 }
 
-// tick updates the shares of the paths to these seats, and returns the best path, or nil.
+// tick updates the share of heartbeats that each voter answers, and returns the best voter's entry,
+// or nil.
 func (h *heartbeats) tick(voters []state.Voter) (best *path) {
 	h.paths = slices.DeleteFunc(h.paths, func(p *path) bool {
 		return !slices.ContainsFunc(voters, func(s state.Voter) bool { return s.ID == p.to.ID })
@@ -90,9 +96,12 @@ func (h *heartbeats) tick(voters []state.Voter) (best *path) {
 	return best
 }
 
-// evaluateLoss precedes each tick of Raft. A lossy coordinator hands over if the other voters have a majority without it.
-// The loss must have begun in its term, or loss on the whole network would cause one election after the other.
-// That would stop all failovers, because each new coordinator waits for a whole lease.
+// evaluateLoss runs before each tick of Raft. A lossy coordinator steps down if the other voters
+// have a majority without it.
+//
+// It does so only if the loss began during its term. Otherwise loss on the whole network would
+// cause one election after the other, and no key could fail over, because each new coordinator
+// first waits for a whole lease.
 func (c *coordinator) evaluateLoss() {
 	h := &c.heartbeats
 	voters := c.state().VoterSet
@@ -110,7 +119,8 @@ func (c *coordinator) evaluateLoss() {
 	}
 }
 
-// silenceLimit returns for how long a member may be silent before it is expelled. A lossy coordinator may be the cause.
+// silenceLimit returns how long a member may be silent before it is expelled. The limit is longer
+// while the coordinator itself loses most packets, which may be the cause of the silence.
 func (c *coordinator) silenceLimit() time.Duration {
 	if c.now-c.heartbeats.lossyAt < c.lease() {
 		return lossySilence(c.lease())

@@ -9,13 +9,14 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// What exceeds these bounds, because the disk or the log does not answer, is dropped.
+// These limits bound the queues while the disk or the logger blocks. Further messages and events
+// are dropped.
 const (
 	maxOutbox = 4 * state.MaxMembers
 	maxEvents = 256
 )
 
-// Time is a reading of both clocks.
+// Time is a reading of the monotonic clock and of the wall clock.
 type Time struct {
 	Mono time.Duration // since New
 	Wall time.Duration // since 1970
@@ -27,22 +28,25 @@ type Outgoing struct {
 	Message *wire.Message
 }
 
-// node is what all parts share: who this member is, what it remembers, the time, and the way out.
+// node has what all parts of the core share: this member's identity, what it remembers of the
+// group, the time, and the outgoing messages and events.
 type node struct {
 	self   state.Member
 	rand   *rand.Rand
-	peers  []string // sorted: the members of memberlist that have a channel, with this one
-	roster *roster  // nil without Config.Roster
-	floor  uint64   // this member wants higher tokens, also in later epochs
+	peers  []string // sorted: memberlist's members that run this protocol, including this one
+	roster *roster  // the orchestrator's list of processes, or nil
+	floor  uint64   // fencing tokens must exceed this, even after a new bootstrap
 
 	epoch           uint64
-	summary         state.Summary // the newest of this epoch
+	summary         state.Summary // the newest summary of this epoch
 	offset          uint64        // the newest State.Offset of this epoch
-	foundedManually bool          // this member has founded the epoch at the program's request
+	foundedManually bool          // this member bootstrapped the group in a call of Found
 	crashes         crashes
-	dirty           bool          // the file is out of date
-	writeErr        error         // of the last write
-	writeTook       time.Duration // the last write, up to maxWriteAllowance. Raft's timeouts grow with it, because each vote waits for two writes
+	dirty           bool  // the file is out of date
+	writeErr        error // the result of the last write
+	// writeTook is how long the last write took, up to maxWriteAllowance. Raft's timeouts grow with
+	// it, because each vote waits for two writes.
+	writeTook time.Duration
 
 	now, wall time.Duration
 	wake      time.Duration // when Run is due next
@@ -52,7 +56,7 @@ type node struct {
 	dropped int
 }
 
-// due reports whether t has come. If not, Run is due then.
+// due reports whether the time t has come. If not, it schedules a Run for t.
 func (n *node) due(t time.Duration) bool {
 	if t > n.now {
 		n.wake = min(n.wake, t)
@@ -60,7 +64,8 @@ func (n *node) due(t time.Duration) bool {
 	return t <= n.now
 }
 
-// every reports whether *t has come, and then moves it one period ahead.
+// every is a periodic timer. It reports whether the time *t has come, and if so sets *t to one
+// period from now.
 func (n *node) every(t *time.Duration, period time.Duration) bool {
 	come := n.due(*t)
 	if come {
@@ -94,7 +99,7 @@ func (n *node) emit(event Event) {
 	}
 }
 
-// remember keeps an outline of this epoch, if it is the newest.
+// remember replaces n.summary by o, a summary of the same epoch, if o is newer.
 func (n *node) remember(o *state.Summary) {
 	if old := &n.summary; o.Rev > old.Rev {
 		needsWrite := o.Size != old.Size || o.Settings != old.Settings || !slices.Equal(o.VoterSet, old.VoterSet)

@@ -11,17 +11,19 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// keptEntries is how many applied entries stay in the log, to spare voters that lag a snapshot.
+// keptEntries is how many applied entries stay in the log, so that a voter that is slightly behind
+// needs no snapshot.
 const keptEntries = 8
 
-// raftLog is a voter's log, and the machine that its applied entries give. Its snapshot is always that machine.
-// Its methods panic as Raft does, see withVoter.
+// raftLog is a voter's log, and the state machine that results from its applied entries. The
+// snapshot is renewed after each applied entry. The methods panic on errors, as Raft does, and
+// Core.withVoter recovers.
 type raftLog struct {
 	*raft.MemoryStorage
 	machine              state.Machine
 	conf                 *pb.ConfState
 	applied, appliedTerm uint64
-	recent               []*state.Change // the last ones, for members that lag
+	recent               []*state.Change // the latest changes, for members that are behind
 }
 
 func emptyLog() *raftLog {
@@ -46,7 +48,7 @@ func storedLog(f *wire.File) *raftLog {
 	return l
 }
 
-// store reverses storedLog.
+// store copies the log into f, from which storedLog restores it.
 func (l *raftLog) store(f *wire.File) {
 	hard, _, _ := l.InitialState()
 	f.HardState = must(proto.Marshal(hard))
@@ -65,7 +67,8 @@ func (l *raftLog) pending() []*pb.Entry {
 	return nil
 }
 
-// rules returns the rules that a reader of this log must know.
+// rules returns the format version that a release must know to read this log, including the entries
+// not yet applied.
 func (l *raftLog) rules() state.Rules {
 	rules := l.machine.State.Rules
 	for _, e := range l.pending() {
@@ -78,7 +81,7 @@ func (l *raftLog) rules() state.Rules {
 
 func (l *raftLog) unapplied() uint64 { return must(l.LastIndex()) - l.applied }
 
-// save reports whether there was anything to save.
+// save adds Raft's output to the log in memory, and reports whether there was any.
 func (l *raftLog) save(snapshot *pb.Snapshot, entries []*pb.Entry, hard *pb.HardState) bool {
 	if !raft.IsEmptySnap(snapshot) {
 		check(l.ApplySnapshot(snapshot))

@@ -7,8 +7,8 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// A renewal that would exceed these bounds is dropped. Each member may have a successor that asks
-// for its place.
+// The coordinator drops a lease request that would exceed these limits. It allows two processes per
+// member, because a member's replacement may already ask to join.
 const (
 	maxProcesses = 2 * state.MaxMembers
 	maxRenewals  = 8 * state.MaxMembers
@@ -17,14 +17,14 @@ const (
 // renewal is a request for a lease that waits for its answer.
 type renewal struct {
 	from  *process
-	sent  time.Duration // on the sender's clock
+	sent  time.Duration // when it was sent, on the sender's clock
 	knows uint64        // the newest view that the sender is known to have
-	read  uint64        // the number of the read that must confirm the coordinator's term first
+	read  uint64        // the number of the leadership check that it waits for
 }
 
-// handleRenew takes a renewal, with which a member asks for a lease, or another process for a place
-// in the view. It records what the renewal says, sends the changes that the sender lacks, and
-// queues the renewal. Its answer waits until a majority has confirmed this term: see confirmed.
+// handleRenew handles a request for a lease, or to join the view. It records the request, and sends
+// the changes that the sender lacks. The answer waits until the voters have confirmed that this
+// node is still the coordinator.
 func (c *coordinator) handleRenew(m *wire.Message) {
 	noRoomForSender := c.byBoot[m.Boot] == nil && len(c.processes) >= maxProcesses
 	if len(c.renewals) >= maxRenewals || noRoomForSender {
@@ -33,14 +33,15 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 	}
 	p := c.process(m.Boot, m.From)
 
-	// These steps compare the renewal with the earlier ones, so they precede the update.
+	// These checks compare the renewal with the earlier ones, so they come before p.update.
 	ready := !p.member && c.isReadyToJoin(m)
 	if ready && !p.ready {
-		// A new process asks for this name, so a member that has the name has probably ended.
+		// A new process asks to join under this name, so a member with the same name has probably
+		// ended.
 		c.markGone(func(other *process) bool { return other.name == p.name })
 	}
 	if ready || p.isChangedBy(m) || c.missesRollCall(p) {
-		c.soon() // a view may now be due, or settled
+		c.soon() // a new view may be due, or the newest one may be settled
 	}
 
 	p.update(c.now, m, ready)
@@ -52,7 +53,8 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 	c.observeLiveness(p, m.Age, knows)
 	c.pushIfBehind(p, m.Rev)
 
-	// A read that has begun already does not show that this was the coordinator when m arrived.
+	// Wait for the next leadership check. One that has already begun does not prove that this node
+	// was still the coordinator when m arrived.
 	nextRead := *c.reads + 1
 	c.renewals = append(c.renewals, renewal{from: p, sent: m.Sent, knows: knows, read: nextRead})
 	if m.Has(wire.Urgent) {
@@ -60,13 +62,13 @@ func (c *coordinator) handleRenew(m *wire.Message) {
 	}
 }
 
-// isReadyToJoin reports whether a renewal asks for a place, and its sender has the newest view.
+// isReadyToJoin reports whether a renewal asks to join, and its sender has the newest view.
 func (c *coordinator) isReadyToJoin(m *wire.Message) bool {
 	asks := m.Has(wire.Ready|wire.ReadyOnStandby) && m.Member != nil
 	return asks && m.Acked == c.state().Number
 }
 
-// isChangedBy reports whether a renewal acknowledges a later view, leaves, or toggles standby.
+// isChangedBy reports whether m has news about p: it uses a later view, leaves, or toggles standby.
 func (p *process) isChangedBy(m *wire.Message) bool {
 	return m.Acked > p.acked || m.Has(wire.Leaving) || m.Has(wire.Standby) != p.standby
 }
@@ -82,7 +84,7 @@ func (p *process) update(now time.Duration, m *wire.Message, ready bool) {
 		p.record = m.Member
 	}
 
-	// Renewals may arrive out of order, and a late one must not undo these.
+	// Renewals may arrive out of order, so a late one must not reset the following fields.
 	p.acked = max(p.acked, m.Acked)
 	p.partial = p.partial.Merge(m.Partial)
 	p.floor = max(p.floor, m.Floor)
@@ -92,7 +94,8 @@ func (p *process) update(now time.Duration, m *wire.Message, ready bool) {
 		p.abstains = m.Has(wire.Abstains)
 	}
 
-	// A member whose jobs are all overdue (member.stuck) abstains too, but it acknowledges no view.
+	// The Abstains flag has two meanings. With a nonzero Acked, the member has called Leave. With
+	// zero, its jobs hang.
 	calledLeave := m.Has(wire.Abstains) && m.Acked > 0
 	p.departs = p.departs || calledLeave
 	if m.Has(wire.Leaving) {
@@ -101,17 +104,19 @@ func (p *process) update(now time.Duration, m *wire.Message, ready bool) {
 	}
 }
 
-// isTooOld reports whether a process runs a release that lacks the rules of this group.
+// isTooOld reports whether a process runs a release that lacks features that the group already
+// uses.
 func (c *coordinator) isTooOld(p *process) bool {
 	return p.old && c.state().Rules > state.FirstRules
 }
 
-// knownView returns the newest view that the sender of a renewal is known to have. Acked can be
-// older, because jobs of older views may be draining. A sender that acknowledges no view counts as
-// having none, so that it gets no lease and is expelled.
+// knownView returns the newest view that the sender of m is known to have. m.Acked can be older,
+// because it is the view that the sender's oldest job still uses. An Acked of 0 gives 0, so that
+// the sender gets no lease and is expelled.
 func (c *coordinator) knownView(m *wire.Message) uint64 {
 	s := c.state()
-	// The newest revision is not needed, because a later change of the seats may wait for a write.
+	// Any revision since the one that made the newest view is enough. Later ones change only the
+	// voters, and may not have been sent yet because they wait for a write.
 	hasNewestView := c.viewRev <= m.Rev && m.Rev <= s.Rev
 	if m.Acked > 0 && hasNewestView {
 		return s.Number
@@ -119,9 +124,9 @@ func (c *coordinator) knownView(m *wire.Message) uint64 {
 	return m.Acked
 }
 
-// observeLiveness puts off the expulsion of a process, as far as its renewal shows that answers
-// reach it too. age is that of its last answered renewal, which is renewInterval for a healthy
-// member. Any more counts as silence, and so does a renewal without the newest view.
+// observeLiveness postpones the expulsion of a process whose lease request shows that answers reach
+// it too. age is the time since its last answered request. Any age beyond the normal renewInterval
+// is treated as silence. A process without the newest view gets no postponement.
 func (c *coordinator) observeLiveness(p *process, age time.Duration, knows uint64) {
 	if knows == c.state().Number {
 		unanswered := max(0, age-renewInterval(c.lease()))
@@ -132,7 +137,8 @@ func (c *coordinator) observeLiveness(p *process, age time.Duration, knows uint6
 	}
 }
 
-// pushIfBehind sends a process the changes after its revision, unless a push may be on its way.
+// pushIfBehind sends a process the changes after its revision rev, unless they were sent recently
+// and may still be on their way.
 func (c *coordinator) pushIfBehind(p *process, rev uint64) {
 	isBehind := rev < c.state().Rev
 	if isBehind && c.now-p.pushedAt > pushRetryInterval(c.lease(), len(c.processes)) {
@@ -154,6 +160,6 @@ func (c *coordinator) grant(r renewal) {
 	a.Set(wire.Probation, !p.member && c.onProbation(p.name, false))
 	c.answer(p, a)
 	if p.member && c.draining() {
-		c.sendSettled(p) // the last one may have been lost
+		c.sendSettled(p) // repeat which keys may move, in case that message was lost
 	}
 }

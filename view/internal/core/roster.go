@@ -10,26 +10,31 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// With a roster, its lowest name bootstraps the group in two steps:
+// A roster is the orchestrator's list of all processes that may be running. It prevents a bootstrap
+// beside an old group that is only cut off. The member with its lowest name, the founder,
+// bootstraps in two steps:
 //
-//  1. Each name answers, and none has a lease. The founder begins an epoch, and all give up their seats for it.
-//  2. The founder reads the roster again. The first view comes if each name was in the new epoch before and after that read.
+//  1. Every name answers, and none has a lease. The founder begins an epoch, and all members give
+//     up their old votes to join it.
+//  2. The founder reads the roster again. It proposes the first view if every name was in the new
+//     epoch both before and after that read.
 //
-// Safety rests on step 2: at the moment of that read, no process exists that could keep another epoch running.
-// Step 1 only spares a group that works.
+// Step 2 makes this safe: at the moment of that read, no process exists that could keep another
+// epoch running. Step 1 only avoids disturbing a group that works.
 
-// roster is the last answer of Config.Roster.
+// roster is the orchestrator's latest list of all processes that may be running (Config.Roster).
 type roster struct {
-	names        []string // sorted; nil if the answer is of no use
-	problem      string   // why it is of no use
-	repeated     bool     // the answer before it was the same
+	names        []string // sorted; nil if the answer is unusable
+	problem      string   // why the answer is unusable
+	repeated     bool     // the previous answer was the same
 	began, ended time.Duration
 
 	wanted  bool
 	reading time.Duration // when the read in progress began, or 0
 }
 
-// TakeRosterRequest reports whether the caller should now read the roster, and then call SetRoster.
+// TakeRosterRequest reports whether the caller should now fetch the orchestrator's list of
+// processes, and pass it to SetRoster.
 func (c *Core) TakeRosterRequest() bool {
 	r := c.roster
 	if r == nil || !r.wanted {
@@ -39,11 +44,12 @@ func (c *Core) TakeRosterRequest() bool {
 	return true
 }
 
-// SetRoster takes the result of a read.
+// SetRoster takes the orchestrator's list of processes, or the error from fetching it.
 func (c *Core) SetRoster(names []string, err error) {
 	r := roster{began: c.roster.reading, ended: c.now}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	names = slices.DeleteFunc(names, func(name string) bool { return name == "" }) // as after the last line of a file
+	// Drop empty names, such as the one after the last line of a file.
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
 	switch {
 	case err != nil:
 		r.problem = "the roster cannot be read: " + err.Error()
@@ -60,8 +66,9 @@ func (c *Core) SetRoster(names []string, err error) {
 	*c.roster = r
 }
 
-// planRosterRead spares the orchestrator: only the founder reads often. A running group reads now and then, so that
-// a broken roster shows before it is needed.
+// planRosterRead schedules the next fetch of the orchestrator's list of processes. To limit the
+// load, only the member that would bootstrap fetches often. A running group still fetches rarely,
+// to notice a broken list before it is needed.
 func (c *Core) planRosterRead() {
 	r := c.roster
 	if r == nil {
@@ -87,11 +94,12 @@ func (c *Core) planRosterRead() {
 
 func (r *roster) lowestIs(name string) bool { return len(r.names) > 0 && r.names[0] == name }
 
-// awaited returns the names that keep step 1 from passing, and why. Members other than the founder ask
-// nobody, so they go by memberlist.
+// awaited returns the members that keep a bootstrap from starting, and why. Only the member with
+// the lowest name asks the others directly. The rest judge by memberlist's member list.
 func (f *founder) awaited() (names []string, why string) {
 	r := f.roster
-	// where sets names to those of all for which the statement holds, and reports whether there are any.
+	// where sets names to the elements of all for which holds is true, and reports whether there
+	// are any.
 	where := func(all []string, holds func(name string) bool) bool {
 		names = slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !holds(name) })
 		return len(names) > 0
@@ -122,7 +130,8 @@ func (f *founder) awaited() (names []string, why string) {
 	return nil, ""
 }
 
-// evaluateRoster is step 1. It returns the size of the new group, or 0.
+// evaluateRoster decides whether to bootstrap, given the orchestrator's list of processes. It
+// returns the size of the new group, or 0 for not yet.
 func (f *founder) evaluateRoster(m *member) int {
 	r := f.roster
 	inStep2 := m.isAnswered() && m.coordinator == f.self.Name && !f.foundedManually
@@ -138,9 +147,9 @@ func (f *founder) evaluateRoster(m *member) int {
 		return 0
 	}
 	f.stuckSince = cmp.Or(f.stuckSince, f.now)
-	timeout := f.summary.Lease // voters that have just met again may still elect
+	timeout := f.summary.Lease // voters that have just reconnected may still elect a leader
 	switch {
-	case m.isAnswered(): // a first view is under way, but the roster may be slow
+	case m.isAnswered(): // the new epoch awaits its first view; allow for a slow roster
 		timeout = firstViewTimeout(f.summary.Lease, r.ended-r.began)
 	case count(f.summary.VoterSet, f.keptState) <= len(f.summary.VoterSet)/2 && !f.justStartedAlone():
 		timeout = 0
@@ -151,12 +160,13 @@ func (f *founder) evaluateRoster(m *member) int {
 	return len(r.names)
 }
 
-// keptState reports whether a voter answers, and has its state.
+// keptState reports whether a voter answers, and still has its stored state.
 func (f *founder) keptState(s state.Voter) bool {
 	return f.reports[s.Name].Message != nil && !f.lostState(s)
 }
 
-// mayBegin reports whether a change may be the first view. With a roster, that is step 2.
+// mayBegin reports whether a change may become a new group's first view. If the orchestrator lists
+// the processes, all of them must have joined the new group.
 func (c *coordinator) mayBegin(change *state.Change) bool {
 	r := c.roster
 	if r == nil || c.foundedManually {
@@ -165,7 +175,8 @@ func (c *coordinator) mayBegin(change *state.Change) bool {
 	return r.repeated && len(change.Joined) > 0 && len(c.absent(r.began, r.ended)) == 0
 }
 
-// absent returns the names of the roster that were not in this epoch at both times.
+// absent returns the processes in the orchestrator's list that are not known to have been in this
+// group at both of the given times.
 func (c *coordinator) absent(from, until time.Duration) []string {
 	present := map[string]bool{}
 	for _, p := range c.processes {
@@ -178,7 +189,7 @@ func (c *coordinator) absent(from, until time.Duration) []string {
 	return slices.DeleteFunc(slices.Clone(c.roster.names), func(name string) bool { return present[name] })
 }
 
-// whyNoBootstrap returns Status.WaitsFor and Status.NoLease.
+// whyNoBootstrap returns, for Status, the members that the bootstrap waits for, and an explanation.
 func (c *Core) whyNoBootstrap() (names []string, why string) {
 	if c.roster.names == nil {
 		return nil, "no group answers, and " + cmp.Or(c.roster.problem, "the roster has not been read yet")

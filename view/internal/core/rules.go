@@ -7,10 +7,13 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-// Standby members and raised tokens need state.StandbyRules, which this module's first release lacks. The first view that needs
-// these rules switches them on for the rest of the epoch, and only if all its members know them. From then on, what
-// carries the State has a format that the older release refuses. So two rules of ownership never run together, and a
-// group that has not needed them can be rolled back.
+// Standby members and raised tokens need state.StandbyRules, which this module's first release does
+// not know. Members with different rules would disagree about the owners of keys.
+//
+// So a group switches to these rules only with the first view that needs them, and only if all
+// members of that view know them. The switch lasts for the rest of the epoch. From then on,
+// everything that carries the State has a format that the older release refuses. A group that has
+// never needed the new rules can still be rolled back.
 
 // SetStandby ends this member's jobs and gives its keys to others, or lets it own keys again.
 func (c *Core) SetStandby(standby bool) {
@@ -22,32 +25,36 @@ func (c *Core) SetStandby(standby bool) {
 	}
 }
 
-// leavesSlowly reports whether Leave has waited for half a lease. The member then goes on standby, so that each of its
-// keys moves on its own, and it is given no further ones. The older release could not hand such jobs over anyway.
+// leavesSlowly reports whether Leave has waited for half a lease. The member then goes on standby:
+// it gets no new keys, and each old key moves as soon as its job returns. Using standby prevents a
+// rollback to the first release, but that release could not hand over such slow jobs anyway.
 func (m *member) leavesSlowly() bool { return m.leaving && m.clock() >= m.slowAt() }
 
 func (m *member) slowAt() time.Duration { return m.standbyAt + slowLeaveTime(m.summary.Lease) }
 
-// planSlowLeave makes a renewal due as soon as leavesSlowly holds, because the process may be killed soon.
+// planSlowLeave schedules a lease request for the moment when a slowly leaving member goes on
+// standby. The coordinator must hear that at once, because the process may soon be killed.
 func (m *member) planSlowLeave() {
 	if m.leaving && !m.reached(m.slowAt()) {
 		m.renewAt = min(m.renewAt, m.slowAt())
 	}
 }
 
-// shedsKeys reports whether this member goes on standby for an overdue job. It starts no job meanwhile, so its other
-// keys would be idle until the slowest has drained. A late job alone does not switch the rules, because that prevents a rollback.
+// shedsKeys reports whether this member gives its keys away because a cancelled job has not
+// returned in time. It starts no jobs meanwhile, so those keys would be idle. It does so only if
+// the group already uses standby, because the first use prevents a rollback.
 func (m *member) shedsKeys() bool { return m.overdue > 0 && m.newest().Rules >= state.StandbyRules }
 
-// withdraws reports whether this member is on standby, and the group cannot switch its rules. Then only an expulsion
-// moves its keys. It follows the views from outside.
+// withdraws reports whether this standby member wants to be expelled. It does if the group has not
+// enabled standby within a lease, because only an expulsion can then move its keys. The member
+// follows the views from outside afterwards.
 func (m *member) withdraws() bool {
 	idleInView := m.standby && m.record != nil && len(m.holds) == 0
 	switchIsOverdue := m.newest().Rules < state.StandbyRules && m.clock()-m.standbyAt > m.summary.Lease
 	return idleInView && switchIsOverdue
 }
 
-// Raise asks for a view whose token is above this one.
+// Raise asks for a view whose fencing token is above token.
 func (c *Core) Raise(token uint64) {
 	if token > c.floor && token >= c.member.newest().Token(c.epoch) {
 		c.floor, c.dirty = token, true
@@ -55,14 +62,17 @@ func (c *Core) Raise(token uint64) {
 	}
 }
 
-// Raised reports whether the newest view has a token above this one, and whether all members with a lease know such a view.
+// Raised reports whether a call of Raise(token) has taken effect. The first result says that this
+// member's newest view has a higher fencing token. The second says that every member with a lease
+// has such a view.
 func (c *Core) Raised(token uint64) (here, everywhere bool) {
 	m := &c.member
 	here = m.newest().Number > 0 && m.newest().Token(c.epoch) > token
 	return here, here && m.views[0].Number <= m.settled.View && m.views[0].Token(c.epoch) > token
 }
 
-// maySwitch reports whether the next view may have the new rules. A majority of the voters must be able to read it.
+// maySwitch reports whether the next view may use standby members and raised fencing tokens. All
+// its members and a majority of the voters must run a release that supports them.
 func (c *coordinator) maySwitch(members []*process) bool {
 	s := c.state()
 	if s.Rules >= state.StandbyRules {
@@ -81,8 +91,8 @@ func (c *coordinator) maySwitch(members []*process) bool {
 	return count(s.VoterSet, readsNewRules) > len(s.VoterSet)/2
 }
 
-// addRequests adds to a change what the processes ask for beyond a place. members are those of the next view.
-// It reports whether the change is needed for its token.
+// addRequests adds to a change the requests for standby and for higher tokens. members are the
+// members of the next view. It reports whether a new view is needed to raise the token.
 func (c *coordinator) addRequests(change *state.Change, members []*process, maySwitch bool) (raises bool) {
 	s := c.state()
 	floor := uint64(0)

@@ -8,20 +8,24 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// settling is what the coordinator has told the members about old views.
+// settling is what the coordinator has announced about old views. A view is settled when no process
+// with a lease uses an older one. Only then may the keys that moved in that view be used by their
+// new owners.
 type settling struct {
 	settled     uint64           // the oldest view that a member with a lease may still use
-	partial     state.Settlement // may be ahead of settled while jobs drain
+	partial     state.Settlement // a newer view, in force except for keys with stopping jobs
 	partialAt   time.Duration    // when partial was last computed
-	settleAfter time.Duration    // when the leases of Machine.Wait have ended
+	settleAfter time.Duration    // when all leases that the State does not show have ended
 
-	soleAt    time.Duration // no later coordinator existed at that time
-	timedRead uint64        // the read that will move soleAt to timedAt, or 0
+	soleAt    time.Duration // the latest time at which this was certainly the only coordinator
+	timedRead uint64        // a pending leadership check, begun at timedAt; 0 if none
 	timedAt   time.Duration
 }
 
-// mayHaveLease counts a member's lease as ended only once a majority has confirmed this term after that end. Otherwise
-// a later coordinator may have renewed it for a job that drains. None renews the lease of an expelled process.
+// mayHaveLease reports whether a process may still have a lease. For a member, it is not enough
+// that p.leaseEnd has passed: a later coordinator, unknown to this one, may have renewed the lease.
+// So a majority must also have confirmed this coordinator's term since then. An expelled process
+// needs no such check, because no coordinator renews its lease.
 func (c *coordinator) mayHaveLease(p *process) bool {
 	if !c.runBy(p.leaseEnd) {
 		return true
@@ -52,7 +56,7 @@ func (c *coordinator) forgetOutsiders() {
 	})
 }
 
-// settle finds out which views are no longer in use, and tells the members.
+// settle finds out which views are no longer in use, and announces that to the members.
 func (c *coordinator) settle() {
 	oldest := c.oldestViewInUse()
 	c.forgetOutsiders()
@@ -75,8 +79,9 @@ func (c *coordinator) settle() {
 	}
 }
 
-// settlePartly frees the keys that wait only for the jobs of other keys, and reports whether there are new ones. It
-// pauses between two such results, because each costs a message to every member, and most jobs return at once.
+// settlePartly lets keys move to their new owners, except those whose old jobs are still stopping.
+// It reports whether more keys may move now. It acts at most once per partialSettleInterval,
+// because each result costs a message to every member, and most jobs return at once.
 func (c *coordinator) settlePartly() bool {
 	s := state.Settlement{View: c.state().Number}
 	if c.settled == s.View || !c.runBy(max(c.viewAt, c.partialAt)+partialSettleInterval(c.lease())) {
@@ -104,7 +109,9 @@ func (c *coordinator) settlePartly() bool {
 
 func (c *coordinator) draining() bool { return c.partial.View > c.settled }
 
-// sendSettled is a message of its own, because it may be too large for a packet, and a lease must not wait for a stream.
+// sendSettled tells p the oldest view still in use, and the keys whose jobs are still stopping.
+// This is sent apart from the lease, because a long list needs TCP, and a lease must not wait for
+// that.
 func (c *coordinator) sendSettled(p *process) {
 	m := new(wire.Message)
 	if c.draining() {

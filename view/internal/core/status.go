@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-// Event is something for the log and the metrics.
+// Event is something that has happened, for the log and the metrics.
 type Event struct {
 	Kind     EventKind
 	Epoch    uint64
@@ -21,27 +21,27 @@ type Event struct {
 	Change   viewstatus.Change
 }
 
-// EventKind says what has happened, and which fields of a Note are set.
+// EventKind says what has happened.
 type EventKind int
 
-// The kinds.
+// The kinds of event. Each comment begins with the fields of Event that are set.
 const (
-	NewView      EventKind = iota // Change
-	Settled                       // Took
-	Lapsed                        // Keys: the lease has ended, and their jobs have not
+	NewView      EventKind = iota // Change: this member has learned a new view
+	Settled                       // Took: no process uses an older view any more
+	Lapsed                        // Keys: the lease has ended while these jobs still run
 	Elected                       // this member has become the coordinator
-	EpochFounded                  // Epoch
-	EpochJoined                   // Epoch, Name
-	EpochsMet                     // Epoch, Name: that epoch was running beside this member's
-	EpochRefused                  // Epoch, Name
-	Wrote                         // Err; nil after the first write that succeeds again
-	SlowWrite                     // Took
-	RaftFailed                    // Err, which is a *Panic; Restored
-	TooOld                        // Name: that member does not know the rules of this group
-	Switched                      // to state.StandbyRules
+	EpochFounded                  // Epoch: this member has founded it
+	EpochJoined                   // Epoch, Name: this member has learned it from Name
+	EpochsMet                     // Epoch, Name: another epoch was running beside this one
+	EpochRefused                  // Epoch, Name: the epoch is too far ahead of the clock
+	Wrote                         // Err: writes have begun to fail, or work again if nil
+	SlowWrite                     // Took: a write was slow
+	RaftFailed                    // Err (a *Panic), Restored: Raft has panicked
+	TooOld                        // Name: that member's release is too old for the group
+	Switched                      // the group now uses features that the first release lacks
 )
 
-// Events returns what has happened since the last call, and how many messages were dropped.
+// Events returns the events since the last call, and how many messages were dropped.
 func (c *Core) Events() (events []Event, dropped int) {
 	events, c.events = c.events, nil
 	dropped, c.dropped = c.dropped, 0
@@ -67,7 +67,7 @@ func (m *member) describe(old, s *state.State, c *state.Change) viewstatus.Chang
 	return d
 }
 
-// Status returns all but the changes and the idle keys.
+// Status returns this member's status. The caller adds Changes and the idle keys.
 func (c *Core) Status() viewstatus.Status {
 	m := &c.member
 	s := c.member.newest()
@@ -105,13 +105,14 @@ func (c *Core) Status() viewstatus.Status {
 	return status
 }
 
-// reach says which voters of one committee this member reaches.
+// reach says which voters of one voter set this member can reach.
 type reach struct {
 	voters  []viewstatus.Voter
 	missing []string
 }
 
-// spare returns how many more voters may fail, and 0 for an empty committee.
+// spare returns how many more voters may fail before the quorum is lost. It is 0 for an empty voter
+// set.
 func (r reach) spare() int { return (len(r.voters)-1)/2 - len(r.missing) }
 
 func (c *Core) reachOf(voters []state.Voter) reach {
@@ -137,7 +138,7 @@ func (c *Core) reachOf(voters []state.Voter) reach {
 	return found
 }
 
-// few cuts a list down for Status.
+// few truncates a list to the length that Status shows.
 func few(names []string) []string { return names[:min(len(names), viewstatus.MaxListed)] }
 
 func (c *Core) refusesEpoch() bool { return c.now-c.founder.refused.at < refusalTTL(c.summary.Lease) }
@@ -154,7 +155,7 @@ func (c *Core) role() viewstatus.Role {
 	return viewstatus.RoleMember
 }
 
-// WhyNoShare explains a false result of Rights.HoldsShare.
+// WhyNoShare explains why this member may own no keys.
 func (c *Core) WhyNoShare() string {
 	switch m := &c.member; {
 	case m.leaving:
@@ -208,7 +209,8 @@ func (c *Core) whyNoLease(answered bool, spare int, missing []string) string {
 	return "this member waits for its place in the view"
 }
 
-// exposed returns Status.Exposed.
+// exposed explains how the settings could let a second group bootstrap, or returns "" if they
+// cannot.
 func (c *Core) exposed() string {
 	members := len(c.member.newest().Members)
 	expect := c.founder.expect

@@ -9,19 +9,21 @@ import (
 	"github.com/swimguard/memberlist/view/internal/wire"
 )
 
-// minTolerantVoters is the size of the smallest committee that survives the failure of a voter.
+// minTolerantVoters is the size of the smallest voter set that survives the failure of a voter.
 const minTolerantVoters = 3
 
-// reconfigureVoters takes one step towards the largest odd committee that the view allows, and reports whether
-// there was such a step. The committee is the members with a seat, which vote in Raft.
+// reconfigureVoters takes one step towards the largest odd voter set that the view allows, and
+// reports whether there was such a step.
 //
-// Raft changes it in two entries. After the first, both the old and the new committee must agree
-// (joint consensus), and the second ends that. The coordinator never proposes a committee without
-// itself. To give up its seat, it hands its office to another voter, which then removes it.
+// Raft changes the voter set in two entries. After the first, both the old and the new set must
+// agree (joint consensus), and the second ends that. The coordinator never proposes a set without
+// itself. To stop being a voter, it transfers Raft's leadership to another voter, which then
+// removes it.
 func (c *coordinator) reconfigureVoters() bool {
 	s := c.state()
 	if len(s.Outgoing) > 0 {
-		c.proposeConfChange(&pb.ConfChangeV2{}, &state.Change{VoterSet: s.VoterSet}) // ends the joint consensus
+		// An empty change ends the joint consensus.
+		c.proposeConfChange(&pb.ConfChangeV2{}, &state.Change{VoterSet: s.VoterSet})
 		return true
 	}
 
@@ -30,8 +32,8 @@ func (c *coordinator) reconfigureVoters() bool {
 	voterLeaves := c.voterLeaves(retiring)
 	isVoterOnStandby := func(m *state.Member) bool { return m.Standby && s.IsVoter(m.Disk) }
 	if voterLeaves || slices.ContainsFunc(candidates, isVoterOnStandby) {
-		// This looks like a rolling restart, which replaces the youngest last. So prefer the
-		// youngest, because they keep their seats longest.
+		// This looks like a rolling restart, which replaces the youngest members last. So prefer
+		// the youngest, because they will remain voters longest.
 		slices.Reverse(candidates)
 	}
 
@@ -41,16 +43,19 @@ func (c *coordinator) reconfigureVoters() bool {
 		if underWay {
 			return true
 		}
-		size = max(2, size) // no voter can take over, so a successor needs a seat first, in an even committee
+		// No voter can take over. So first add a successor, even if that makes the number of voters
+		// even.
+		size = max(2, size)
 	}
 
-	// Failed voters may come back, and a single seat survives no failure. So keep their seats.
+	// Keep failed voters instead of shrinking to a single voter, because they may come back, and a
+	// single voter survives no failure.
 	isTolerant := len(s.VoterSet) >= minTolerantVoters && s.Voters >= minTolerantVoters
 	if isTolerant && fit < minTolerantVoters && !voterLeaves {
 		return false
 	}
 	if 1+len(candidates) < size {
-		return false // some fit members are silent; they will either speak or be expelled
+		return false // some fit members are silent; wait until they renew or are expelled
 	}
 	return c.proposeVoters(choose(s, &c.self, candidates, size))
 }
@@ -58,9 +63,9 @@ func (c *coordinator) reconfigureVoters() bool {
 // largestOdd returns the largest odd number that is not above n.
 func largestOdd(n int) int { return (n - 1) | 1 }
 
-// candidates returns the other members that could have a seat now, oldest first. fit counts all
-// members that can vote and are not retiring, also the silent ones. selfFit says that the
-// coordinator is one of those.
+// candidates returns the other members that could be voters now, oldest first. The result fit
+// counts the members that can vote and are not leaving, even silent ones. selfFit says whether that
+// includes the coordinator.
 func (c *coordinator) candidates(retiring map[*process]bool) (others []*state.Member, fit int, selfFit bool) {
 	s := c.state()
 	for _, m := range s.Members {
@@ -78,7 +83,7 @@ func (c *coordinator) candidates(retiring map[*process]bool) (others []*state.Me
 	return others, fit, selfFit
 }
 
-// voterLeaves reports whether a process with a seat has left or is retiring.
+// voterLeaves reports whether a voter has left or is about to.
 func (c *coordinator) voterLeaves(retiring map[*process]bool) bool {
 	return slices.ContainsFunc(c.processes, func(p *process) bool {
 		goes := p.leaving || retiring[p]
@@ -86,8 +91,8 @@ func (c *coordinator) voterLeaves(retiring map[*process]bool) bool {
 	})
 }
 
-// yieldsSingleVote reports whether the only other candidate should get the seat of a committee of
-// one. That seat must not stay with a process that may be in a crash loop.
+// yieldsSingleVote reports whether the only other candidate should replace this member as the sole
+// voter. The only vote must not stay with a process that may be in a crash loop.
 func (c *coordinator) yieldsSingleVote(size int, candidates []*state.Member) bool {
 	oneVoteForTwo := size == 1 && len(candidates) == 1
 	if !oneVoteForTwo || len(c.state().VoterSet) >= minTolerantVoters {
@@ -96,8 +101,8 @@ func (c *coordinator) yieldsSingleVote(size int, candidates []*state.Member) boo
 	return c.isSteadier(c.byBoot[candidates[0].Boot])
 }
 
-// stepDown first grants the leases that members wait for, and in a later call hands over. It
-// returns false if no voter can take over.
+// stepDown gives up the coordinator's role. It first grants the leases that members wait for, and
+// transfers the role in a later call. It returns false if no voter can take over.
 func (c *coordinator) stepDown() (underWay bool) {
 	if c.owesLeases() {
 		c.readSoon()
@@ -107,12 +112,13 @@ func (c *coordinator) stepDown() (underWay bool) {
 	return c.handOver()
 }
 
-// retiring returns the members that get no seat because they drain after Leave, and may be killed before they have left.
-// One keeps its seat if that makes a larger odd committee, and all do if nobody could succeed them.
+// retiring returns the members that should not be voters, because they have called Leave and may be
+// killed while their jobs stop. One of them remains a voter if that allows a larger odd voter set.
+// All remain if no other member could replace them.
 func (c *coordinator) retiring() map[*process]bool {
 	s := c.state()
 	retiring := map[*process]bool{}
-	var spare *process // the retiring voter that may keep its seat; the coordinator if possible
+	var spare *process // the retiring voter that may stay; the coordinator if possible
 	staying, successor := 0, false
 	for _, p := range c.processes {
 		switch {
@@ -136,13 +142,14 @@ func (c *coordinator) retiring() map[*process]bool {
 	return retiring
 }
 
-// isResponsive reports whether a process has renewed lately, and has got answers.
+// isResponsive reports whether a process has renewed and received answers within candidateSilence.
 func (c *coordinator) isResponsive(p *process) bool {
 	return c.now-min(p.renewedAt, p.verifiedAt) < candidateSilence(c.lease())
 }
 
-// choose fills the seats beside the first: from the emptiest zone, then with stored state, then with active members,
-// then with the present voters. A member on standby may be draining, and be killed before it has left.
+// choose returns up to size voters, beginning with the given member. It prefers, in this order:
+// members in the zone with the fewest chosen voters, members that store their state, members that
+// are not on standby, and current voters. A member on standby may be shutting down.
 func choose(s *state.State, first *state.Member, candidates []*state.Member, size int) []*state.Member {
 	// Each cost outweighs all those below it together.
 	const (
@@ -173,7 +180,7 @@ func choose(s *state.State, first *state.Member, candidates []*state.Member, siz
 	return chosen
 }
 
-// proposeVoters proposes these members as the committee, unless they are it.
+// proposeVoters proposes these members as the voter set, and reports whether that is a change.
 func (c *coordinator) proposeVoters(members []*state.Member) bool {
 	change := &state.Change{Outgoing: c.state().VoterSet}
 	id := c.log.machine.NextVoterID
@@ -199,19 +206,22 @@ func (c *coordinator) proposeVoters(members []*state.Member) bool {
 	return len(cc.Changes) > 0
 }
 
-// proposeConfChange may fail while the office is handed over. The next coordinator then proposes anew.
+// proposeConfChange proposes a change of the voters to Raft. That may fail during a transfer of the
+// leadership. The next coordinator then proposes the change again.
 func (c *coordinator) proposeConfChange(cc *pb.ConfChangeV2, change *state.Change) {
 	cc.Context = wire.EncodeEntry(&state.Entry{Change: change})
 	c.raft.ProposeConfChange(cc)
 }
 
-// owesLeases reports whether a member still waits for its lease in a view that has just come. A handover would drop that
-// renewal, and the rest of the old lease may be too short for an election in which a write stalls.
+// owesLeases reports whether a member still waits for its lease in a view that has just been
+// applied. If the coordinator stepped down now, that request would be lost, and the member's old
+// lease might end during a slow election.
 func (c *coordinator) owesLeases() bool {
 	return c.now-c.viewAt < maxHandOverDelay(c.lease()) && slices.ContainsFunc(c.processes, c.awaitsLease)
 }
 
-// handOver asks another voter of the view to become the coordinator. It reports whether there is one.
+// handOver asks another voter of the view to become the coordinator. It reports whether there is
+// one.
 func (c *coordinator) handOver() bool {
 	retiring := c.retiring()
 	mayInherit := func(s state.Voter) bool {

@@ -15,13 +15,14 @@ import (
 
 // Dir is a folder that this process has locked.
 type Dir struct {
-	Path string // of the file
+	Path string // the state file
 	lock *flock.Flock
 }
 
 // Open makes the folder if it is missing, and locks it.
 func Open(folder string) (*Dir, error) {
-	folder, err := filepath.Abs(folder) // the program may change its working folder
+	// Make the path absolute, because the program may change its working directory.
+	folder, err := filepath.Abs(folder)
 	if err == nil {
 		err = os.MkdirAll(folder, 0o700)
 	}
@@ -66,15 +67,17 @@ func (d *Dir) Read(name string) (*wire.File, error) {
 	return f, nil
 }
 
-// Refuse returns the error for a file that cannot be used.
+// Refuse returns the error for a state file that cannot be used. It adds the path and advice to
+// why.
 func (d *Dir) Refuse(why error) error {
 	return fmt.Errorf("%s %w; delete it to restart without state, and never restore it from a backup", d.Path, why)
 }
 
-// Write replaces the file, so that it has the old or the new state whenever the process or the host stops.
+// Write replaces the state file atomically: after a crash of the process or the host, the file has
+// either the old or the new state.
 func (d *Dir) Write(f *wire.File) error {
 	next := d.Path + ".new"
-	os.Remove(next) // of a process that crashed
+	os.Remove(next) // may be left over from a crash
 	out, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err

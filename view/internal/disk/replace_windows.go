@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// replace renames a file, and returns when the new name is on the disk. Windows cannot sync a folder.
+// replace renames a file, and returns when the new name is on the disk. It uses a write-through
+// move, because Windows cannot sync a folder.
 func replace(from, to string) error {
 	source, errFrom := windows.UTF16PtrFromString(extended(from))
 	target, errTo := windows.UTF16PtrFromString(extended(to))
@@ -22,7 +23,8 @@ func replace(from, to string) error {
 	return nil
 }
 
-// extended lifts the limit of 260 characters from an absolute path on a drive, as package os does.
+// extended adds the prefix \\?\ to an absolute path on a drive, as package os does. The prefix
+// lifts Windows' limit of 260 characters.
 func extended(path string) string {
 	if strings.HasPrefix(path, `\\`) {
 		return path

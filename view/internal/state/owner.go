@@ -7,7 +7,8 @@ import (
 // Leadership is the key that the leader owns.
 const Leadership = ""
 
-// Owner returns the member with the highest weight for a key (rendezvous hashing), or nil if no member is active.
+// Owner returns the member with the highest weight for a key (rendezvous hashing), or nil if no
+// member is active.
 func (s *State) Owner(key string) (owner *Member) {
 	if key == Leadership {
 		return s.Leader
@@ -27,5 +28,5 @@ func Rank(names []string, key string, n int) []string {
 	return rendezvous.Rank(names, func(i int) uint64 { return Hash(names[i]) }, key, n)
 }
 
-// Hash is for keys and for names.
+// Hash returns the rendezvous hash of a key or of a member's name.
 func Hash(s string) uint64 { return rendezvous.Hash(s) }

@@ -2,17 +2,19 @@ package state
 
 import "slices"
 
-// MaxDraining bounds Settlement.Draining.
+// MaxDraining is the maximum length of Settlement.Draining.
 const MaxDraining = 1024
 
-// Settlement says that nothing acts on a view before View, except the jobs of some keys. A member says that of itself,
-// and the coordinator of all processes with a lease. A Settlement stays true, so it may arrive late or twice.
+// Settlement states that views older than View are no longer in use, except by the jobs of the keys
+// in Draining. A member sends a Settlement about itself, and the coordinator sends one about all
+// processes with a lease. A Settlement stays true, so it may arrive late or twice.
 type Settlement struct {
 	View     uint64
-	Draining []uint64 // the Hash of those keys, sorted; never modified
+	Draining []uint64 // sorted hashes of the keys; never modified
 }
 
-// Merge returns what follows from two statements about the same processes.
+// Merge combines two Settlements about the same processes. The one with the newer view wins. For
+// the same view, a key still drains only if both list it.
 func (s Settlement) Merge(other Settlement) Settlement {
 	switch {
 	case other.View > s.View:

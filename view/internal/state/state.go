@@ -1,4 +1,4 @@
-// Package state has what a group agrees on: its members, its committee, and who owns a key.
+// Package state has what a group agrees on: its members, its Raft voters, and who owns a key.
 package state
 
 import (
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The bounds of a group. The decoder refuses what exceeds them.
+// The limits of a group. Package wire refuses to decode values beyond them.
 const (
 	MaxMembers = 10_000
 	MaxVoters  = 7
@@ -16,64 +16,68 @@ const (
 	MaxToken   = 1 << 53
 )
 
-// Rules says how a State gives owners and tokens. Each value has its own version of the formats.
+// Rules is the version of the rules by which a State determines owners and fencing tokens. Each
+// value has its own version of the message and file formats.
 type Rules uint8
 
 // The rules, oldest first.
 const (
 	FirstRules   Rules = iota // every member owns keys
-	StandbyRules              // Member.Standby and State.Offset count
+	StandbyRules              // adds Member.Standby and State.Offset
 )
 
-// Settings are those that all members must share.
+// Settings are the settings that must be the same on all members.
 type Settings struct {
 	Lease  time.Duration
-	Voters int // how many are wanted
+	Voters int // the wanted number of voters
 }
 
-// Member is one run of a process.
+// Member is a process in the view. After a restart the process is another Member.
 type Member struct {
 	Name, Zone string
-	Hash       uint64 // of Name
-	Boot       uint64 // random, and new at each start
-	Disk       uint64 // random, and new at each start without stored state
-	Durable    bool   // it stores its state
+	Hash       uint64 // hash of Name
+	Boot       uint64 // identifies the process: random, and new at each start
+	Disk       uint64 // identifies the stored state: random, and new if a start finds none
+	Durable    bool   // the member stores its state on disk
 	Wants      Settings
-	Standby    bool // it owns no key, and does not lead
+	Standby    bool // the member owns no key, and does not lead
 }
 
-// Voter is a place in the committee. It belongs to stored state, so a process that has forgotten its votes has none.
+// Voter is a member that votes in Raft. It is identified by its stored state (Disk), so a process
+// that has forgotten its votes is no longer a voter.
 type Voter struct {
-	ID         uint64 // in Raft; an epoch gives none twice
+	ID         uint64 // the Raft ID; never reused within an epoch
 	Name, Zone string
 	Disk       uint64
 }
 
-// Summary is a State without its members: enough to find the committee, and to judge whether it is lost.
+// Summary is a State without its members. It is enough to find the voters, and to decide whether
+// their quorum is lost.
 type Summary struct {
-	Rev    uint64 // counts all changes
+	Rev    uint64 // revision: counts the changes of the view and of the voters
 	Number uint64 // counts the views; 0 before the first
-	// Size is how many processes may be running: the most members that the group has had, less those that
-	// have left since. Before the first view it is the number of members for which that view waits.
+	// Size is how many processes may be running: the largest number of members that the group has
+	// had, minus those that have left since. Before the first view, it is the number of members for
+	// which that view waits.
 	Size int
 	Settings
 	VoterSet []Voter
-	Outgoing []Voter // the former Seats, during joint consensus
+	Outgoing []Voter // the former VoterSet, during Raft's joint consensus
 }
 
-// IsVoter reports whether this stored state has a seat.
+// IsVoter reports whether the member with this Disk is in the current or the outgoing voter set.
 func (o *Summary) IsVoter(disk uint64) bool {
 	has := func(s Voter) bool { return s.Disk == disk }
 	return slices.ContainsFunc(o.VoterSet, has) || slices.ContainsFunc(o.Outgoing, has)
 }
 
-// State is what every member learns. It never changes.
+// State is the agreed view and voter set, which every member learns. It is immutable.
 type State struct {
 	Summary
 	Leader  *Member   // one of Members; nil if there is none
 	Members []*Member // oldest first
 	Rules   Rules
-	Offset  uint64 // raises the tokens
+	Offset  uint64 // added to the fencing tokens; raised by Group.Advance
 }
 
 // Token returns the fencing token of the view.
@@ -105,16 +109,19 @@ func Names(members []*Member) (names []string) {
 	return names
 }
 
-// Change leads from the State with Rev-1 to the one with Rev. With Seats it changes the committee, and otherwise the view.
+// Change leads from the State with Rev-1 to the one with Rev. If it has a VoterSet, it changes only
+// the voters. Otherwise it makes a new view.
 type Change struct {
 	Rev                uint64
 	Joined             []*Member
-	Failed, Left       []uint64 // Boots, sorted
+	Failed, Left       []uint64 // sorted values of Member.Boot
 	VoterSet, Outgoing []Voter
 
-	Rules   Rules
-	Offset  uint64
-	Toggled []uint64 // Boots, sorted: the members whose Standby changes, among them those that join on standby
+	Rules  Rules
+	Offset uint64
+	// Toggled has the sorted Boot values of the members whose Standby flips. That includes members
+	// that join on standby.
+	Toggled []uint64
 }
 
 // Apply returns the State after c.
@@ -145,7 +152,9 @@ func (s *State) Apply(c *Change) *State {
 		next.Leader = nil
 	case s.Leader == nil || s.Leader.In(c.Failed):
 		next.Leader = active[0]
-	case s.Leader.In(c.Left) || s.Leader.In(c.Toggled): // a rolling restart replaces the youngest member last
+	// After a planned handover the youngest member leads, because a rolling restart replaces it
+	// last.
+	case s.Leader.In(c.Left) || s.Leader.In(c.Toggled):
 		next.Leader = active[len(active)-1]
 	}
 	if len(members) > 0 && !slices.ContainsFunc(members, func(m *Member) bool { return m.Wants != members[0].Wants }) {
@@ -171,13 +180,15 @@ func (m *Member) In(boots []uint64) bool {
 type Machine struct {
 	State       *State
 	NextVoterID uint64
-	// Wait is the length of leases that may still run although State does not show them: those of failed members, of
-	// a longer setting, or of an earlier epoch. They cease to matter when the view WaitFor is settled.
+	// Wait is the length of the leases that may still be valid although State does not show them:
+	// those of failed members, of a former longer setting, or of an earlier epoch. A new
+	// coordinator must wait that long for them to end. Wait is reset once the view numbered WaitFor
+	// is settled, that is, no process uses an older view.
 	Wait    time.Duration
 	WaitFor uint64
 }
 
-// Entry is an entry in Raft's log: a change, or the message that a view is settled.
+// Entry is an entry in Raft's log: either a change, or the number of a view that is settled.
 type Entry struct {
 	Change  *Change
 	Settled uint64
@@ -191,7 +202,7 @@ func (e *Entry) Rules() Rules {
 	return e.Change.Rules
 }
 
-// Apply carries out an entry.
+// Apply updates m with a committed entry.
 func (m *Machine) Apply(e *Entry) {
 	if e.Settled >= m.WaitFor {
 		m.Wait = 0

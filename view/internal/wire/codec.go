@@ -1,8 +1,10 @@
-// Package wire has the messages and the stored state of a group as bytes. A later release may append fields to
-// a message or to the file, because the decoder ignores what follows the fields that it knows.
+// Package wire encodes and decodes the messages and the stored state of a group. A later release
+// may append fields to a message or to the file, because the decoder ignores what follows the
+// fields that it knows.
 //
-// The version of a format is 1 + the state.Rules that its reader must know. From version 2 on, a member, a State and
-// a change each end with a block of known length, to which a later release may append too.
+// The version of a format is 1 + the state.Rules that its reader must know. From version 2 on, a
+// Member, a State and a Change each end with a length-prefixed block, to which a later release may
+// append too.
 package wire
 
 import (
@@ -14,7 +16,7 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-// MaxSize bounds the bytes of a message and of the file.
+// MaxSize is the maximum size of a message and of the file, in bytes.
 const MaxSize = 32 << 20
 
 // The errors of the decoders.
@@ -23,7 +25,8 @@ var (
 	ErrLater   = errors.New("is from a later release")
 )
 
-// codec reads or writes, so that one function describes both directions of a format. Writing changes no value.
+// codec either decodes or encodes, so that one function describes both directions of a format.
+// Encoding does not modify the value.
 type codec struct {
 	b            []byte
 	reading, bad bool
@@ -58,7 +61,8 @@ func decodeVersioned[T any](b []byte, format func(*codec, *T)) (*T, error) {
 	return decode(b[1:], state.Rules(b[0]-1), format)
 }
 
-// require ends the reading unless ok. It reports whether the caller should store what it has read.
+// require marks the input as damaged and ends the decoding unless ok is true. It reports whether
+// the caller should store the value that it has read, which is never the case while encoding.
 func (c *codec) require(ok bool) bool {
 	if c.reading && !ok {
 		c.bad, c.b = true, nil
@@ -66,16 +70,17 @@ func (c *codec) require(ok bool) bool {
 	return c.reading && !c.bad
 }
 
-// version returns the version byte of a format. newestVersion is the highest that this release reads.
+// version returns the version byte of the formats for these rules.
 func version(rules state.Rules) byte { return 1 + byte(rules) }
 
 const newestVersion = 1 + byte(state.StandbyRules)
 
-// more reports whether appended fields follow. An earlier release does not write them, and cuts them off when it
-// passes a message on. So their zero values must be safe.
+// more reports whether the optional fields at the end follow. An older release does not write them,
+// and cuts them off when it forwards a message. So their zero values must be safe.
 func (c *codec) more() bool { return !c.reading || len(c.b) > 0 }
 
-// block is a length and the fields that version 2 adds to a struct.
+// block codes the fields that version 2 adds to a struct, preceded by their length. In version 1 it
+// does nothing.
 func (c *codec) block(fields func(*codec)) {
 	if c.rules == state.FirstRules {
 		return
@@ -91,13 +96,13 @@ func (c *codec) block(fields func(*codec)) {
 	}
 }
 
-// sorted is a sorted list of random numbers.
+// sorted codes a list of random IDs, which must be sorted.
 func (c *codec) sorted(ids *[]uint64, limit int) {
 	list(c, ids, limit, (*codec).id)
 	c.require(slices.IsSorted(*ids))
 }
 
-// number is a varint up to limit.
+// number codes a varint, which must not exceed limit.
 func number[T ~int | ~int64 | ~uint8 | ~uint64](c *codec, v *T, limit T) {
 	if !c.reading {
 		c.b = binary.AppendUvarint(c.b, uint64(*v))
@@ -107,10 +112,10 @@ func number[T ~int | ~int64 | ~uint8 | ~uint64](c *codec, v *T, limit T) {
 	}
 }
 
-// counter has a bound that keeps sums of counters from overflowing.
+// counter codes a number up to 2⁶⁰. The limit keeps sums of counters from overflowing.
 func (c *codec) counter(v *uint64) { number(c, v, 1<<60) }
 
-// id is a random number, in eight bytes.
+// id codes a random ID in eight bytes.
 func (c *codec) id(v *uint64) {
 	if !c.reading {
 		c.b = binary.BigEndian.AppendUint64(c.b, *v)
@@ -131,7 +136,8 @@ func (c *codec) boolean(v *bool) {
 	}
 }
 
-// millis rounds down, which only shortens a lease.
+// millis codes a duration in milliseconds. It rounds down, which is safe because it can only
+// shorten a lease.
 func (c *codec) millis(d *time.Duration, limit time.Duration) {
 	n := d.Milliseconds()
 	number(c, &n, limit.Milliseconds())
@@ -151,7 +157,8 @@ func text[T string | []byte](c *codec, s *T, limit int) {
 	}
 }
 
-// list grows as it reads, so a false count allocates nothing.
+// list codes a count and that many elements. The slice grows as elements are read, so a forged
+// count causes no large allocation.
 func list[T any](c *codec, s *[]T, limit int, format func(*codec, *T)) {
 	n := len(*s)
 	number(c, &n, limit)
@@ -163,7 +170,7 @@ func list[T any](c *codec, s *[]T, limit int, format func(*codec, *T)) {
 	}
 }
 
-// pointer returns the format of a pointer that is never nil.
+// pointer turns the format of a T into the format of a *T that is never nil.
 func pointer[T any](format func(*codec, *T)) func(*codec, **T) {
 	return func(c *codec, p **T) {
 		if c.reading {

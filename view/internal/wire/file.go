@@ -10,25 +10,28 @@ import (
 
 const (
 	fileMagic = "MLVIEW"
-	// MaxEntries bounds the entries that a voter has not applied. A coordinator proposes one at a time, and adds one at its election.
+	// MaxEntries is the maximum number of unapplied entries in a voter's log. A coordinator
+	// proposes one entry at a time, and adds one when it is elected.
 	MaxEntries = 1 << 16
 )
 
-// File is the stored state of a member. Its format is released: fileMagic, the version, the fields in
-// this order, and the CRC-32C of all that.
+// File is the stored state of a member. Released versions read its format, which is fileMagic, the
+// version, the fields in this order, and the CRC-32C of all that.
 type File struct {
-	Rules       state.Rules // of the voter's log; stored as the version
+	Rules       state.Rules // the rules of the voter's log; stored as the version
 	Name        string
 	Disk, Epoch uint64
-	Summary     state.Summary // Epoch + Outline.Number + Offset is the highest token at the time of writing
+	// Epoch + Summary.Number + Offset is the highest fencing token at the time of writing.
+	Summary state.Summary
 
-	VoterID             uint64 // 0: the member has not been a voter in this epoch
-	HardState, Snapshot []byte // these and the entries after the snapshot are Raft's protocol buffers
+	VoterID uint64 // 0 if the member has not been a voter in this epoch
+	// HardState, Snapshot and the Entries after the snapshot are Raft's protocol buffers.
+	HardState, Snapshot []byte
 	Entries             [][]byte
 
-	// Appended fields.
-	Offset uint64 // see state.State
-	Floor  uint64 // see Message
+	// Optional fields, which older releases do not write.
+	Offset uint64 // the newest State.Offset
+	Floor  uint64 // the member asks for tokens above this one
 }
 
 // Encode returns the bytes of f.

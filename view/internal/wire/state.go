@@ -6,11 +6,12 @@ import (
 	"github.com/swimguard/memberlist/view/internal/state"
 )
 
-// In version 1, entries and snapshots have no version byte. Later versions begin with a byte that version 1 never
-// has there, and then the version.
+// In version 1, Raft entries and snapshots have no version byte. Later versions begin with one of
+// these marks, followed by the version. The first byte of version 1 never has the value of the
+// mark.
 const (
-	entryMark   = 2 // version 1 begins with a boolean
-	machineMark = 0 // version 1 begins with Outline.Rev
+	entryMark   = 2 // version 1 begins with a boolean, which is 0 or 1
+	machineMark = 0 // version 1 begins with Summary.Rev, which is above 0
 )
 
 // EncodeEntry returns the data of an entry in Raft's log.
@@ -27,7 +28,7 @@ func EntryRules(b []byte) state.Rules {
 	return state.FirstRules
 }
 
-// EncodeMachine returns the data of a snapshot of Raft.
+// EncodeMachine returns the data of a Raft snapshot.
 func EncodeMachine(m *state.Machine) []byte {
 	return encodeMarked(machineMark, m.State.Rules, (*codec).machine, m)
 }
@@ -83,7 +84,9 @@ func (c *codec) voters(voters *[]state.Voter) {
 
 func (c *codec) summary(o *state.Summary) {
 	c.counter(&o.Rev)
-	number(c, &o.Number, 1<<40) // a later epoch must be above Epoch + Number
+	// Number has a lower limit than other counters, because a later epoch must be above Epoch +
+	// Number.
+	number(c, &o.Number, 1<<40)
 	number(c, &o.Size, state.MaxMembers)
 	c.settings(&o.Settings)
 	c.voters(&o.VoterSet)
