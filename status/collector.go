@@ -19,21 +19,23 @@ const (
 	viewedFor    = time.Minute // how long collecting goes on after a request
 )
 
-// collector is the shell around a linkmap.Map.
+// collector holds the linkmap.Map and its lock. The Server sends the map's requests for probe logs,
+// and calls its Judge regularly.
 type collector struct {
-	wake chan struct{} // has a value when collecting must begin
+	wake chan struct{} // wakes collectLoop when a client wants the map
 
-	mu      sync.Mutex   // members.mu is taken under it
+	mu      sync.Mutex   // lock order: mu, then members.mu
 	links   *linkmap.Map // nil while the map is not collected
 	viewed  time.Time
 	judged  time.Time
 	members int // how many members of the map are alive or suspect
-	version int // members.version when the map got them
+	version int // members.version at the last call of SetMembers
 	past    pastFindings
 
-	judgement atomic.Pointer[judgement] // so that readers need not wait for a large matrix
+	judgement atomic.Pointer[judgement] // read without mu, which a large matrix holds for long
 }
 
+// judgement is the result of one call of Map.Judge: the findings, and each member's health score.
 type judgement struct {
 	findings []linkmap.Finding
 	health   map[string]int
@@ -49,7 +51,7 @@ func (c *collector) latest() judgement {
 // Findings returns what is broken. It is empty unless the map is being collected: see MapAlways.
 func (s *Server) Findings() []linkmap.Finding { return slices.Clone(s.collector.latest().findings) }
 
-// signal wakes the loop that reads c, which has room for one value.
+// signal wakes the goroutine that reads c, and never blocks. c must have a buffer of one.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -57,7 +59,8 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// collectLoop runs the map while it is wanted, until Close or Shutdown.
+// collectLoop fetches probe logs while the map is wanted, and sleeps otherwise. It ends with Close
+// or Shutdown.
 func (s *Server) collectLoop() {
 	for s.ctx.Err() == nil {
 		for s.collect() && wait.Sleep(s.ctx, collectEvery) {
@@ -69,7 +72,8 @@ func (s *Server) collectLoop() {
 	}
 }
 
-// collect sends the requests that are due, and reports whether the map is still wanted.
+// collect sends the requests for probe logs that are due. It reports whether the map is still
+// wanted, and discards the map if it is not.
 func (s *Server) collect() bool {
 	c := &s.collector
 	c.mu.Lock()
@@ -84,7 +88,7 @@ func (s *Server) collect() bool {
 	links := c.links
 	for _, r := range links.Requests(now) {
 		s.loops.Go(func() {
-			got, _ := s.list.PeerProbes(s.ctx, r.Member, r.Want) // the map asks again
+			got, _ := s.list.PeerProbes(s.ctx, r.Member, r.Want) // on failure, the map retries
 			answered := time.Now()
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -94,8 +98,9 @@ func (s *Server) collect() bool {
 	return true
 }
 
-// judgeLocked makes the map if there is none, and lets it judge when that is due: once a second up to 250 members,
-// and less often in larger clusters. After a change of members the pause is a quarter as long.
+// judgeLocked creates the map if there is none, calls its Judge if that is due or force is set, and
+// publishes the alerts. Judge is due once a second up to 250 members, and less often in larger
+// clusters. After a membership change the interval is a quarter as long.
 func (s *Server) judgeLocked(now time.Time, force bool) {
 	c := &s.collector
 	if c.links == nil {
@@ -124,10 +129,10 @@ func (s *Server) judgeLocked(now time.Time, force bool) {
 		}
 	}
 	c.judgement.Store(j)
-	c.judged = now.Add(4 * time.Since(now)) // so judging takes a quarter of a processor at most
+	c.judged = now.Add(4 * time.Since(now)) // limits Judge to a quarter of one CPU
 	c.past.add(now, j.findings)
 	if s.o.Map != MapAlways {
-		return // opening the page must not raise alerts
+		return // otherwise merely opening the page would raise alerts
 	}
 	for _, a := range alerts {
 		e := Event{Event: "trouble", Text: a.Text, Finding: &a.Finding}
@@ -138,8 +143,9 @@ func (s *Server) judgeLocked(now time.Time, force bool) {
 	}
 }
 
-// mapMembers returns the members for the map. One that is hidden for its packet loss still runs and is probed, so the
-// map gets it as a suspect, and reports its loss.
+// mapMembers returns the members for Map.SetMembers. A member that is shown as dead only because it
+// loses most packets still runs and is probed. It is passed as a suspect, so that the map reports
+// its loss.
 func (s *Server) mapMembers() []linkmap.Member {
 	all := s.recordedMembers()
 	for i, m := range all {
@@ -169,8 +175,8 @@ func (s *Server) recordedMembers() []linkmap.Member {
 	return all
 }
 
-// readMap makes the Server collect, and calls read with the map. Before that it waits until the map has the logs back to that
-// age, but no longer than timeout.
+// readMap starts or prolongs collecting, and calls read with the map under its lock. It first
+// waits, for at most timeout, until the map has the probe logs back to age.
 func (s *Server) readMap(ctx context.Context, age, timeout time.Duration, read func(*linkmap.Map, Report)) error {
 	if s.o.Map == MapOff {
 		return httpapi.Errorf(http.StatusConflict, "the map is switched off on this member; ask another one, or start this one with -map on-demand")
@@ -199,14 +205,15 @@ func (s *Server) readMap(ctx context.Context, age, timeout time.Duration, read f
 	return nil
 }
 
-// compute is like view, for work that reads hours of probes. One request does that at a time, and the others can be cancelled
-// while they wait. finish makes the answer, without the lock.
+// compute is like readMap, for expensive work that reads hours of probes. Only one request at a
+// time does such work; the others wait, and can be cancelled meanwhile. After read, finish builds
+// the answer without the map's lock.
 func (s *Server) compute(r *http.Request, age, timeout time.Duration, read func(*linkmap.Map, Report), finish httpapi.Func) (any, error) {
 	if err := s.readMap(r.Context(), age, timeout, func(*linkmap.Map, Report) {}); err != nil {
 		return nil, err
 	}
 	return s.matrices.orWait(func(r *http.Request) (any, error) {
-		s.readMap(r.Context(), age, 0, read) // it cannot fail without a wait
+		s.readMap(r.Context(), age, 0, read) // cannot fail, because it does not wait
 		return finish(r)
 	})(r)
 }

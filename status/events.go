@@ -20,9 +20,9 @@ type Event struct {
 	ID   uint64    `json:"id,omitempty"` // rises, also across restarts
 	Time time.Time `json:"time"`
 
-	// Event is joined, updated, left or failed for a member; trouble or recovered for a Finding of the map; link-slow or
-	// link-ok for the network path from this node to a member; or lost for events that a slow reader has missed. A
-	// program may publish other kinds.
+	// Event is joined, updated, left or failed for a member; trouble or recovered for a Finding of
+	// the map; link-slow or link-ok for the network path from this node to a member; or lost for
+	// events that a slow reader has missed. A program may publish other kinds.
 	Event string `json:"event"`
 
 	Name string            `json:"name,omitempty"` // of a member
@@ -42,24 +42,26 @@ type Event struct {
 	Finding *linkmap.Finding `json:"finding,omitempty"`
 }
 
-// keptEvents is how many events a Server keeps. Readers have only a cursor, so a slow one costs no memory.
+// keptEvents is how many events a Server keeps. Each reader holds only an event ID, so a slow
+// reader costs no memory.
 const keptEvents = 4096
 
 type eventLog struct {
 	mu      sync.Mutex
 	kept    []Event
-	first   uint64        // the ID before that of the first event
+	first   uint64        // the ID of the first event ever published, minus one
 	last    uint64        // the newest ID
 	changed chan struct{} // closed and replaced with each event
 }
 
 func (l *eventLog) start(now time.Time) {
-	l.first = uint64(now.UnixMicro()) // below 2^53, which JavaScript can count to
+	l.first = uint64(now.UnixMicro()) // below 2^53, so JavaScript reads IDs exactly
 	l.last = l.first
 	l.changed = make(chan struct{})
 }
 
-// after returns the events after that ID, and a channel that is closed when there are more.
+// after returns the events that follow id, and a channel that is closed when there are more. If
+// some have been dropped and id is not 0, a "lost" event comes first.
 func (l *eventLog) after(id uint64) ([]Event, <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,7 +78,8 @@ func (l *eventLog) after(id uint64) ([]Event, <-chan struct{}) {
 	return slices.Concat([]Event{lost}, l.kept), l.changed
 }
 
-// Publish adds an event of the program, and sets its ID and, if that is zero, its Time. It never waits.
+// Publish adds an event of the program, and sets its ID and, if that is zero, its Time. It never
+// waits.
 func (s *Server) Publish(e Event) {
 	l := &s.events
 	l.mu.Lock()
@@ -84,19 +87,21 @@ func (s *Server) Publish(e Event) {
 	l.last++
 	e.ID = l.last
 	e.Time = cmp.Or(e.Time, time.Now())
-	l.kept = append(l.kept[max(0, len(l.kept)+1-keptEvents):], e) // never writes where readers read
+	// Appending never overwrites an event that a reader has been given.
+	l.kept = append(l.kept[max(0, len(l.kept)+1-keptEvents):], e)
 	close(l.changed)
 	l.changed = make(chan struct{})
 }
 
-// Events returns the last 4,096 events, and then waits for new ones until ctx ends or the Server is closed. The
-// events are shared and must not be modified.
+// Events returns the last 4,096 events, and then waits for new ones until ctx ends or the Server is
+// closed. The events are shared and must not be modified.
 func (s *Server) Events(ctx context.Context) iter.Seq[Event] {
 	return func(yield func(Event) bool) { s.follow(ctx, 0, yield, func() bool { return true }) }
 }
 
-// follow calls yield for the events after an ID, and idle before each wait, which lasts 15 s at most.
-// It ends when either function returns false.
+// follow calls yield for each event after id, and waits for more. Before each wait, which lasts at
+// most 15 s, it calls idle. It ends when either function returns false, ctx ends or the Server is
+// closed.
 func (s *Server) follow(ctx context.Context, id uint64, yield func(Event) bool, idle func() bool) {
 	for ctx.Err() == nil && s.ctx.Err() == nil {
 		events, changed := s.events.after(id)

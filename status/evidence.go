@@ -10,13 +10,14 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// probeSteps are the kinds of evidence that a probe without an answer leaves.
+// probeSteps are the kinds of evidence that are recorded during an unanswered probe.
 var probeSteps = []memberlist.EvidenceKind{
 	memberlist.EvidenceAckLate, memberlist.EvidenceHelpers, memberlist.EvidenceNack, memberlist.EvidenceStreamFailed, memberlist.EvidenceProbeFailed,
 }
 
-// summarize returns the evidence without repeats. What recurs has one line, at its first time, until the member
-// fails, leaves, or refutes for the last time. The rest of a probe that was under way when it failed has no line.
+// summarize merges evidence of the same kind into one line, with the time of its first occurrence.
+// Evidence after a death, a leave or the member's last refutation gets new lines. Steps of a probe
+// that was still running when the member died are left out.
 func summarize(evidence []memberlist.Evidence) []Evidence {
 	var repeats [][]memberlist.Evidence
 	line, dead := map[memberlist.EvidenceKind]int{}, false
@@ -46,7 +47,8 @@ func summarize(evidence []memberlist.Evidence) []Evidence {
 
 func refutes(found memberlist.Evidence) bool { return found.Kind == memberlist.EvidenceRefuted }
 
-// summarizeEvidence returns one sentence for pieces of evidence of the same kind. It quotes the piece with the longest duration.
+// summarizeEvidence returns one sentence for several pieces of evidence of the same kind. It uses the text of
+// the piece with the longest duration.
 func summarizeEvidence(same []memberlist.Evidence) string {
 	quoted := slices.MaxFunc(same, func(a, b memberlist.Evidence) int { return cmp.Compare(a.D, b.D) })
 	took := same[len(same)-1].At.Sub(same[0].At)
@@ -67,8 +69,8 @@ func summarizeEvidence(same []memberlist.Evidence) string {
 	return fmt.Sprintf("%v (%d times in %s)", quoted, len(same), human.Duration(took))
 }
 
-// timeLeft returns the time from the first confirmation, whose time the line shows, to the end
-// that the last confirmation of the same suspicion has set.
+// timeLeft returns the time from the first confirmation, at which the summary shows the line, to
+// the final deadline of that suspicion.
 func timeLeft(confirmations []memberlist.Evidence) time.Duration {
 	first, last := confirmations[0], confirmations[0]
 	for _, found := range confirmations[1:] {

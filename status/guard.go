@@ -14,8 +14,9 @@ import (
 	"github.com/swimguard/memberlist/internal/httpapi"
 )
 
-// ServeHTTP checks the request as Options.Token and Options.Hosts say, and answers it. The Server removes the prefix
-// under which an http.ServeMux has mounted it. With another router, use http.StripPrefix.
+// ServeHTTP checks the request as Options.Token and Options.Hosts say, and answers it. The Server
+// removes the prefix under which an http.ServeMux has mounted it. With another router, use
+// http.StripPrefix.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -31,14 +32,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mux.ServeHTTP(w, r)
 }
 
-// guestKey marks the context of a request that lacks the token. It may come from any user of this host.
+// guestKey is the context key that marks a request without Options.Token. Such a request may come
+// from any user of this host, so it must not see payloads.
 type guestKey struct{}
 
-// Unguarded returns the handler without the checks of ServeHTTP, for a listener that only trusted users reach, such as
-// a Unix socket with mode 0600.
+// Unguarded returns the handler without the checks of ServeHTTP, for a listener that only trusted
+// users reach, such as a Unix socket with mode 0600.
 func (s *Server) Unguarded() http.Handler { return s.mux }
 
-// belowMount returns the request without the beginning of its path that an outer ServeMux has matched.
+// belowMount returns a copy of r whose path lacks the prefix under which an outer ServeMux has
+// mounted the Server.
 func belowMount(r *http.Request) *http.Request {
 	r = r.Clone(r.Context())
 	if _, mount, ok := strings.Cut(r.Pattern, "/"); ok && strings.HasSuffix(mount, "/") {
@@ -81,15 +84,16 @@ func (s *Server) knowsHost(host string) bool {
 		slices.ContainsFunc(s.o.Hosts, func(known string) bool { return known == "*" || strings.EqualFold(known, host) })
 }
 
-// foreignOrigin reports whether another site has caused the request. Sec-Fetch-Site overrules Origin, because
-// a proxy may have changed the Host.
+// foreignOrigin reports whether a page of another site made the browser send r. Sec-Fetch-Site
+// takes precedence over Origin, because a proxy may have changed the Host header.
 func foreignOrigin(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	_, host, _ := strings.Cut(origin, "://")
 	return origin != "" && host != r.Host && r.Header.Get("Sec-Fetch-Site") != "same-origin"
 }
 
-// onLoopback reports whether the client is on this host, and the request has no header of a proxy.
+// onLoopback reports whether the client is on this host, and no header shows that r came through a
+// proxy.
 func onLoopback(r *http.Request) bool {
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	client, _ := netip.ParseAddrPort(r.RemoteAddr)

@@ -6,7 +6,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// recordLoop follows the members that are shown as failed. A hidden one still runs, and changes without an event.
+// recordLoop keeps the members that are shown as failed up to date. Some of them are only hidden,
+// for flapping or packet loss. These still run, but their changes cause no event.
 func (s *Server) recordLoop(records *wait.Latest[*swim.Node]) {
 	for {
 		select {
@@ -29,7 +30,8 @@ func (m *members) showsFailed(name string) bool {
 	return r != nil && r.last().state == memberlist.StateDead
 }
 
-// recordHidden takes the address and the tags of such a member, the cause of its crash, or its leave.
+// recordHidden updates the record of a member that is shown as failed but may still run. It stores
+// the address, the tags and the cause of a death, and shows a member that has left as left.
 func (s *Server) recordHidden(n *memberlist.Node) {
 	m := s.describe(n)
 	why, known := s.list.Explain(n.Name)

@@ -38,7 +38,8 @@ type Info struct {
 	NoQuickDetection string `json:"no_quick_detection,omitempty"` // as in memberlist.Status
 }
 
-// InfoWithProblems is the answer to GET /v1/info. The list is no field of Info, so that Info can be compared with ==.
+// InfoWithProblems is the answer to GET /v1/info. The list is no field of Info, so that Info can be
+// compared with ==.
 type InfoWithProblems struct {
 	Info
 	Problems []memberlist.Problem `json:"problems"` // empty on a healthy node
@@ -69,11 +70,12 @@ type Settings struct {
 	// Values has the names of the members by setting and value: Values["ProbeInterval"]["1s"].
 	Values map[string]map[string][]string `json:"values"`
 
-	// ViewHashes has the names of the members by the hash of their member list. Earlier releases do not send theirs.
+	// ViewHashes has the names of the members by the hash of their member list. Earlier releases do
+	// not send theirs.
 	ViewHashes map[string][]string `json:"view_hashes,omitempty"`
 }
 
-// serveSettings is GET /v1/settings. It asks a member every 2 ms, for three seconds at most.
+// serveSettings is GET /v1/settings. It asks all members, 2 ms apart, for three seconds at most.
 func (s *Server) serveSettings(r *http.Request) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), defaultWait)
 	defer cancel()
@@ -113,7 +115,8 @@ func (s *Server) settingsOf(ctx context.Context, member string) map[string]strin
 	return settings
 }
 
-// ask reads a part of a member's log, with a second ping if the first is lost. It returns nothing if that fails.
+// ask sends a request for a part of a member's probe log, and retries once if no ack comes. It
+// returns nil on failure.
 func (s *Server) ask(ctx context.Context, member string, want []byte) []byte {
 	got, err := s.list.PeerProbes(ctx, member, want)
 	if _, lost := backport.AsType[memberlist.NoPingResponseError](err); lost {

@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// limit bounds how many requests of one kind run together.
+// limit is a semaphore that bounds how many requests of one kind run at the same time.
 type limit chan struct{}
 
 // orWait makes requests above the limit wait.
@@ -26,7 +26,8 @@ func (l limit) orWait(f httpapi.Func) httpapi.Func {
 	}
 }
 
-// orRefuse refuses requests above the limit. A request counts until the client has read the answer.
+// orRefuse answers requests above the limit with status 429. A request holds its slot until the
+// client has read the answer.
 func (l limit) orRefuse(h http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		select {
@@ -39,7 +40,8 @@ func (l limit) orRefuse(h http.Handler) http.HandlerFunc {
 	}
 }
 
-// stream limits the streams, and ends them with Close.
+// stream returns a handler for f that limits the number of open streams, and ends them when the
+// Server is closed.
 func (s *Server) stream(f httpapi.Stream) http.Handler {
 	return s.streams.orRefuse(httpapi.Stream(func(r *http.Request, out *httpapi.Sender) error {
 		ctx, cancel := context.WithCancel(r.Context())
@@ -49,7 +51,8 @@ func (s *Server) stream(f httpapi.Stream) http.Handler {
 	}))
 }
 
-// throttle is for requests that read the logs of other members: these answer once a second, and the map needs half of that.
+// throttle limits the rate of requests that read other members' probe logs. A member answers one
+// such request a second, and the map needs half of that rate.
 type throttle struct {
 	lock    limit // guards limiter
 	limiter rate.Limiter

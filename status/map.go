@@ -23,12 +23,13 @@ type Report struct {
 	History     time.Duration `json:"history_ns,omitempty"`
 	MoreHistory bool          `json:"more_history,omitempty"`
 
-	// Unjudged says that the findings of a past time were asked for, and that the map was not collected then.
+	// Unjudged says that the findings of a past time were asked for, and that the map was not
+	// collected then.
 	Unjudged bool `json:"unjudged,omitempty"`
 }
 
-// Map is the latency or the loss between all places. Its lists have a cell for each pair, row by row: the probes from
-// Places[i] to Places[j] are at i·len(Places) + j.
+// Map is the latency or the loss between all places. Its lists have a cell for each pair, row by
+// row: the probes from Places[i] to Places[j] are at i·len(Places) + j.
 type Map struct {
 	Report
 	From   time.Time       `json:"from"`
@@ -41,12 +42,14 @@ type Map struct {
 	Members []int `json:"members"`
 	Failed  []int `json:"failed"`
 
-	// Values has a byte v for each cell. 255 means no value. Otherwise the round trip is 10 µs · 2^(v/12), or the loss is (v/240)².
+	// Values has a byte v for each cell. 255 means no value. Otherwise the round trip is 10 µs ·
+	// 2^(v/12), or the loss is (v/240)².
 	Values []byte `json:"values"`
 	Marks  []byte `json:"marks"`  // MarkUnreachable and so on
 	Probes []byte `json:"probes"` // how many; 255 means that many or more
 
-	// Cells has all numbers. It is there if the request has cells=yes, and there are at most 128 Places.
+	// Cells has all numbers. It is there if the request has cells=yes, and there are at most 128
+	// Places.
 	Cells []linkmap.Cell `json:"cells,omitempty"`
 }
 
@@ -64,11 +67,12 @@ const (
 	maxHistory  = 24 * time.Hour
 	maxWait     = time.Minute
 
-	// leastHistory is how much history a map waits for, however little it shows. With less, a few quick
-	// minutes could pass for the usual latency, and a slowdown of half an hour would be missed.
+	// leastHistory is the least history that a request for the map waits for. With less, a slowdown
+	// of half an hour would be missed, or a few quick minutes mistaken for the usual latency.
 	leastHistory = 40 * time.Minute
 
-	// fewMembers is the size up to which a map of members says more than a map of their networks.
+	// Up to fewMembers members, a row for each member is more useful than a row for each IP
+	// network.
 	fewMembers = 16
 )
 
@@ -93,8 +97,9 @@ func (s *Server) serveFindings(r *http.Request) (report any, err error) {
 // defaultWait is how long a request waits for logs that are still being fetched.
 const defaultWait = 3 * time.Second
 
-// serveMap is GET /v1/map?show=p50&by=group&depth=0&open=GROUP&since=10m&at=TIME&cells=no&fit=0&wait=3s.
-// With fit, up to that many members get rows of their own if their groups say little.
+// serveMap is GET
+// /v1/map?show=p50&by=group&depth=0&open=GROUP&since=10m&at=TIME&cells=no&fit=0&wait=3s. With fit,
+// each member gets its own row if there are at most fit members and grouping them is not useful.
 func (s *Server) serveMap(r *http.Request) (any, error) {
 	params := httpapi.ParamsOf(r)
 	view := linkmap.View{Depth: int(params.Number("depth", 0, 4)), Open: params.Values["open"], OpenAll: params.Choice("by", "group", "member") == "member"}
@@ -121,7 +126,9 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 	var err error
 	read := func(links *linkmap.Map, found Report) {
 		answer.Report = found
-		answer.Coverage = links.Coverage(time.Now(), shown) // MoreHistory tells of the older probes
+		// Report coverage only for the time range shown, although compute has waited for
+		// leastHistory.
+		answer.Coverage = links.Coverage(time.Now(), shown)
 		answer.History, answer.MoreHistory = links.Reach(time.Now())
 		matrix, err = links.Matrix(view)
 	}
@@ -137,8 +144,9 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 	})
 }
 
-// groupsSayLittle reports whether there are at most fit members, which are all in one group, or are few and grouped
-// only by their networks.
+// groupsSayLittle reports whether the map should show single members instead of groups. That
+// requires at most fit members, which are either all in one group, or are few and grouped only by
+// IP network.
 func (m *members) groupsSayLittle(o *Options, fit int) bool {
 	all := m.list(func(r *record, _ *Member) bool { return r.last().state != memberlist.StateLeft })
 	oneGroup := !slices.ContainsFunc(all, func(one Member) bool { return one.Group != all[0].Group })
@@ -195,12 +203,14 @@ func encode(c *linkmap.Cell, show string) (value, marks byte) {
 	return probelog.Code(rtt), marks
 }
 
-// guess fills the cells between two members that have no probe.
+// guess estimates round trips from network coordinates, for the pairs of members that have no
+// probe.
 func (m *Map) guess(coordinateOf func(name string) (*coordinate.Coordinate, bool)) {
 	n := len(m.Places)
 	at := make([]*coordinate.Coordinate, n)
 	for i, p := range m.Places {
-		if c, ok := coordinateOf(p.Member); ok && c.Error < 0.5 { // a new coordinate says nothing yet
+		// A new coordinate has a large error, and is not used.
+		if c, ok := coordinateOf(p.Member); ok && c.Error < 0.5 {
 			at[i] = c
 		}
 	}
@@ -216,8 +226,8 @@ func (m *Map) guess(coordinateOf func(name string) (*coordinate.Coordinate, bool
 	}
 }
 
-// serveHistory is GET /v1/history?since=6h&at=TIME&slots=36&wait=3s, with from and to for members or from_group and
-// to_group for groups. Without these it is about the whole cluster.
+// serveHistory is GET /v1/history?since=6h&at=TIME&slots=36&wait=3s, with from and to for members
+// or from_group and to_group for groups. Without these it is about the whole cluster.
 func (s *Server) serveHistory(r *http.Request) (any, error) {
 	p := httpapi.ParamsOf(r)
 	from := linkmap.Place{Group: p.Get("from_group"), Member: p.Get("from")}

@@ -22,13 +22,15 @@ import (
 	"github.com/swimguard/memberlist/linkmap"
 )
 
-// mapWindow is how far back the series of the groups look. At 60 probes a minute, P99 needs five minutes.
+// mapWindow is the time span that the metrics between groups cover. At 60 probes a minute, P99
+// needs five minutes.
 const mapWindow = 10 * time.Minute
 
-// rttBuckets are in seconds, from a rack to a satellite.
+// rttBuckets are the histogram's upper bounds in seconds. They cover round trips from within a rack
+// to a satellite link.
 var rttBuckets = [...]float64{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, math.Inf(1)}
 
-// probeCounts adds up this node's own probes.
+// probeCounts counts this node's own probes by result and by round trip, for /metrics.
 type probeCounts struct {
 	mu      sync.Mutex
 	results [memberlist.ProbeReceived]float64
@@ -66,13 +68,14 @@ func (c *probeCounts) write(out *exposition) {
 	out.line("_count", "", count)
 }
 
-// serveMetrics is GET /metrics, for Prometheus. It never makes the Server collect.
+// serveMetrics is GET /metrics, for Prometheus. It never starts the fetching of probe logs.
 func (s *Server) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 	httpapi.Header(w, http.StatusOK, "text/plain; version=0.0.4; charset=utf-8")
 	s.metrics().WriteTo(w)
 }
 
-// WriteMetrics writes the text of the path /metrics. After Close or the member's Shutdown it returns memberlist.ErrShutdown.
+// WriteMetrics writes the text of the path /metrics. After Close or the member's Shutdown it
+// returns memberlist.ErrShutdown.
 func (s *Server) WriteMetrics(w io.Writer) error {
 	if s.ctx.Err() != nil {
 		return memberlist.ErrShutdown
@@ -102,7 +105,8 @@ func (s *Server) metrics() *exposition {
 	return &out
 }
 
-// The Server writes these two itself, and leaves out those of its sink. So they are current, also without a sink.
+// The Server computes these two metrics for each request, and leaves out the sink's copies. So they
+// are always current, and exist without a sink.
 const (
 	problemFamily     = "memberlist_problem"
 	certificateFamily = "memberlist_certificate_seconds_left"
@@ -125,7 +129,8 @@ func (s *Server) writeProblems(out *exposition) {
 	}
 }
 
-// groups returns the probes between all groups. The matrix is empty before collecting has begun.
+// groups returns the matrix between all groups for the last mapWindow. It is empty before
+// collecting has begun.
 func (c *collector) groups() *linkmap.Matrix {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -137,7 +142,8 @@ func (c *collector) groups() *linkmap.Matrix {
 	return new(linkmap.Matrix)
 }
 
-// writeGroups leaves out the numbers that have too few samples.
+// writeGroups writes the round trips and the loss between each pair of groups. It leaves out values
+// that have too few samples.
 func writeGroups(out *exposition, x *linkmap.Matrix) {
 	var loss exposition
 	out.family("memberlist_map_rtt_seconds", "gauge", "Round trips between two groups in the last ten minutes.")
@@ -186,8 +192,9 @@ func placeNames(places []linkmap.Place) string {
 	return human.List(names, labelValue)
 }
 
-// labelValue returns a name as it is. Prometheus takes only UTF-8, so any other name is quoted. A name that looks
-// like the result of such quoting is quoted too, because two names must not become one label.
+// labelValue returns name as a Prometheus label value, normally unchanged. A name that is not valid
+// UTF-8 is quoted, because Prometheus refuses it. A name that looks like the result of such quoting
+// is quoted too, so that two names never get the same label.
 func labelValue(name string) string {
 	for inner := name; utf8.ValidString(inner); {
 		var err error

@@ -14,10 +14,11 @@ import (
 	"github.com/swimguard/memberlist/linkmap"
 )
 
-// slowRepeats is how many pings, a second apart, must be slow too before a slow probe is reported.
+// slowRepeats is how many extra pings, a second apart, must confirm a slow probe before the
+// link-slow event is published.
 const slowRepeats = 3
 
-// recheck is a slow probe that is being repeated.
+// recheck is the state of the extra pings that confirm a slow probe.
 type recheck struct {
 	probe memberlist.Probe
 	addr  string
@@ -25,14 +26,15 @@ type recheck struct {
 	pings int
 }
 
-// slowRun is the slow probes of a member since its last normal one. linkmap.Peer leaves them out of
-// its average.
+// slowRun counts a member's consecutive slow probes. linkmap.Peer leaves these out of its average,
+// so Member.RTT would otherwise hide a slowdown.
 type slowRun struct {
 	probes int
-	rtt    time.Duration // of the newest
+	rtt    time.Duration // the round trip of the newest slow probe
 }
 
-// lastingRun is how many probes in a row must be slow before a member is shown with their round trip.
+// lastingRun is how many probes in a row must be slow before Member.RTT shows the slow round trip
+// instead of the average.
 const lastingRun = 3
 
 func (run *slowRun) add(p memberlist.Probe, slow bool) {
@@ -55,11 +57,14 @@ func (r *record) rtt() time.Duration {
 	return r.peer.RTT
 }
 
-// probeBacklog is how many probes may wait for probeLoop: those of a ProbeTimeout, with a ProbeInterval of a few milliseconds.
+// probeBacklog is how many finished probes may wait for probeLoop. A recheck blocks that loop for
+// up to a ProbeTimeout, and the probes of that time must fit even if ProbeInterval is a few
+// milliseconds.
 const probeBacklog = 128
 
-// probeLoop takes in this node's own probes as they end, and reaps members, until Close or Shutdown. It sets a timer
-// only for a recheck and for members that are gone.
+// probeLoop records this node's own probes as they end, rechecks slow ones, and reaps failed and
+// left members, until Close or Shutdown. It sets a timer only while a recheck runs or such members
+// exist.
 func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 	var check *recheck
 	var repeat, reap <-chan time.Time
@@ -79,7 +84,7 @@ func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 			}
 		case <-wentAway:
 			wentAway = nil
-			reap = time.After(time.Second) // many may go together
+			reap = time.After(time.Second) // one reap for many members that go at once
 		case now := <-reap:
 			wentAway, reap = s.members.wentAway, nil
 			if next := s.members.reap(now); !next.IsZero() {
@@ -91,7 +96,8 @@ func (s *Server) probeLoop(ended <-chan probelog.Ended) {
 	}
 }
 
-// recordProbe counts a probe, and adds it to its member's record. It returns a recheck if the way has just become slow.
+// recordProbe adds a probe to the metrics and to its target's record. It returns a recheck if the
+// probe was slow and the path to the target is not yet reported as slow.
 func (s *Server) recordProbe(p memberlist.Probe) *recheck {
 	s.probes.add(p)
 	s.members.mu.Lock()
@@ -106,7 +112,7 @@ func (s *Server) recordProbe(p memberlist.Probe) *recheck {
 	case slow && r.slow == nil:
 		return &recheck{probe: p, addr: r.Addr, usual: r.peer.Usual()}
 	case slow:
-		r.slow = backport.New(*r.slow) // the event has the old one
+		r.slow = backport.New(*r.slow) // copy it, because an event shares the old one
 		r.slow.RTT = p.RTT
 	case r.slow != nil && p.Result == memberlist.ProbeFirst:
 		f := *r.slow
@@ -118,7 +124,8 @@ func (s *Server) recordProbe(p memberlist.Probe) *recheck {
 	return nil
 }
 
-// repeat sends one ping, and reports whether the recheck is over.
+// repeat sends one ping of the recheck c, and reports whether the recheck is over. After
+// slowRepeats slow pings it publishes link-slow.
 func (s *Server) repeat(c *recheck) (over bool) {
 	addr, _ := netip.ParseAddrPort(c.addr)
 	rtt, err := s.list.PingContext(s.ctx, c.probe.Node, net.UDPAddrFromAddrPort(addr))
@@ -146,7 +153,7 @@ func (s *Server) publishLink(event, state string, r *record, f *linkmap.Finding)
 	s.Publish(Event{Event: event, Name: r.Name, Addr: r.Addr, Text: f.Text, Finding: f})
 }
 
-// serveProbes is GET /v1/probes: this node's whole log.
+// serveProbes is GET /v1/probes, which returns this node's whole probe log.
 func (s *Server) serveProbes(*http.Request) (any, error) {
 	type probe struct {
 		At     time.Time     `json:"at"`

@@ -22,12 +22,13 @@ import (
 //go:embed web/dist
 var dist embed.FS
 
-// contentTypes replaces package mime, whose answers depend on the host.
+// contentTypes is used instead of package mime, whose answers depend on the host.
 var contentTypes = map[string]string{".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml", ".txt": "text/plain"}
 
 type pageFile struct{ plain, zipped []byte }
 
-// pageFiles compresses the files for the first request. Nothing here can fail, because all is in memory.
+// pageFiles returns the page's files by name, and compresses them on the first call. It ignores
+// errors, because everything is in memory.
 var pageFiles = sync.OnceValue(func() map[string]pageFile {
 	files := map[string]pageFile{}
 	entries, _ := dist.ReadDir("web/dist")
@@ -42,7 +43,8 @@ var pageFiles = sync.OnceValue(func() map[string]pageFile {
 	return files
 })
 
-// servePage is GET / and the files that it names. A browser asks each time whether its copy is still current.
+// servePage serves GET / and the files that the page loads. Browsers must revalidate their cached
+// copies each time.
 func servePage(w http.ResponseWriter, r *http.Request) {
 	name := cmp.Or(strings.TrimPrefix(r.URL.Path, "/"), "index.html")
 	file, ok := pageFiles()[name]

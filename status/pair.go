@@ -26,13 +26,14 @@ type Path struct {
 	Text        string        `json:"text"`
 }
 
-// Pair is what the probe logs of two members say about each other. A cell is nil if the log could not be read.
+// Pair is what the probe logs of two members say about each other. A cell is nil if the log could
+// not be read.
 type Pair struct {
 	There *linkmap.Cell `json:"there"` // the probes that the first member has made
 	Back  *linkmap.Cell `json:"back"`
 }
 
-// ends returns the members of the parameters from and to. The default of from is this node.
+// ends returns the members that the query parameters from and to name. from defaults to this node.
 func (s *Server) ends(r *http.Request) (from, to Member, err error) {
 	from, errFrom := s.member(cmp.Or(r.URL.Query().Get("from"), s.self))
 	to, errTo := s.member(r.URL.Query().Get("to"))
@@ -61,7 +62,8 @@ func (s *Server) serveBetween(r *http.Request) (any, error) {
 	}, err
 }
 
-// servePair is GET /v1/pair?from=NAME&to=NAME&since=6h. It asks only these two members.
+// servePair is GET /v1/pair?from=NAME&to=NAME&since=6h. It reads the probe logs of only these two
+// members.
 func (s *Server) servePair(r *http.Request) (any, error) {
 	p := httpapi.ParamsOf(r)
 	since := p.Duration("since", 6*time.Hour, maxHistory)

@@ -8,23 +8,29 @@ import (
 )
 
 const (
-	// keptPeriods lasts for a day unless the findings change more often than twice a minute.
+	// keptPeriods limits the length of pastFindings. It covers a day, unless the findings change
+	// more often than twice a minute.
 	keptPeriods = 4096
 
-	// keptPlaces bounds Where in a past finding. Thousands of failed members in each period would take a gigabyte.
+	// keptPlaces limits the length of Where in a stored finding. Otherwise thousands of failed
+	// members in each period would take a gigabyte.
 	keptPlaces = 128
 
-	// keptBytes bounds the findings of all periods. It lasts for a day in which one finding always has keptPlaces.
+	// keptBytes limits the memory of all stored findings. It is enough for a day of one finding
+	// with keptPlaces places.
 	keptBytes = 7 << 20
 
-	// judgedFor is how long findings stay valid without a newer judgement. It is above the longest pause of judgeLocked.
+	// judgedFor is how long findings stay valid without another call of Map.Judge. It exceeds the
+	// longest interval in judgeLocked.
 	judgedFor = 20 * time.Second
 )
 
-// pastFindings is what the map has found while it was collected, the oldest first.
+// pastFindings is the history of the map's findings, oldest first. It has gaps where the map was
+// not collected.
 type pastFindings []period
 
-// period is up to a minute in which the same faults were found. It has the numbers of its last judgement.
+// period is a time of up to a minute in which the same faults were found. Its findings are those of
+// the last call of Map.Judge in that time.
 type period struct {
 	from, until time.Time
 	findings    []linkmap.Finding
@@ -46,7 +52,7 @@ func (p *pastFindings) add(now time.Time, findings []linkmap.Finding) {
 	p.trim()
 }
 
-// trim drops the oldest periods beyond keptBytes.
+// trim drops the oldest periods until the rest fits into keptBytes.
 func (p *pastFindings) trim() {
 	const findingBytes, placeBytes = 400, 32 // roughly
 	size := 0
@@ -61,7 +67,8 @@ func (p *pastFindings) trim() {
 	}
 }
 
-// at returns the findings of that time, never nil, and whether the map was not collected then.
+// at returns the findings at time t, never nil. unjudged is true if the map was not being collected
+// at t.
 func (p pastFindings) at(t time.Time) (findings []linkmap.Finding, unjudged bool) {
 	findings = []linkmap.Finding{}
 	for _, then := range slices.Backward(p) {

@@ -21,15 +21,17 @@ import (
 )
 
 const (
-	// maxSeries bounds a MetricSink. This library reports about 130, and 256 at most for the names of user events and queries.
+	// maxSeries is how many series a MetricSink keeps. This library reports about 130, plus up to
+	// 256 for the names of user events and queries.
 	maxSeries = 1024
 
 	keptSamples = 128
 )
 
-// MetricSink is a sink of go-metrics for [Options.Metrics]. It gives the metrics the same names as the Prometheus sink of
-// go-metrics does, but it never forgets one, and its quantiles are those of the last 128 samples. It keeps 1,024 series,
-// and counts reports for further ones in memberlist_metrics_dropped_total.
+// MetricSink is a sink of go-metrics for [Options.Metrics]. It gives the metrics the same names as
+// the Prometheus sink of go-metrics does, but it never forgets one, and its quantiles are those of
+// the last 128 samples. It keeps 1,024 series, and counts reports for further ones in
+// memberlist_metrics_dropped_total.
 //
 // Programs get one from [NodeMetrics] or [GlobalMetrics], and read it with Value. The other methods
 // are for go-metrics. The zero value is ready to use. The methods may be called from any goroutine,
@@ -37,7 +39,7 @@ const (
 type MetricSink struct {
 	mu      sync.Mutex // taken in the packet path, so hold it briefly
 	series  map[string]*series
-	kinds   map[string]meter.Type // by name, because Prometheus allows one type for each
+	kinds   map[string]meter.Type // by name; Prometheus allows one type for each name
 	dropped int
 }
 
@@ -46,25 +48,29 @@ type series struct {
 	kind         meter.Type
 	value        float64 // the sum, or a gauge's last value
 	count        uint64
-	samples      []float32 // a ring
+	samples      []float32 // a ring buffer of the last keptSamples values
 }
 
-// GlobalMetrics makes a MetricSink the global sink of go-metrics, and returns it. Later calls return the same one. It
-// replaces a sink that the program has installed, so such a program uses NodeMetrics instead.
+// GlobalMetrics makes a MetricSink the global sink of go-metrics, and returns it. Later calls
+// return the same one. It replaces a sink that the program has installed, so such a program uses
+// NodeMetrics instead.
 func GlobalMetrics() *MetricSink { return globalMetrics() }
 
 var globalMetrics = sync.OnceValue(func() *MetricSink {
 	s := new(MetricSink)
-	metrics.NewGlobal(&metrics.Config{FilterDefault: true, TimerGranularity: time.Millisecond}, s) // never fails
+	// NewGlobal never fails.
+	metrics.NewGlobal(&metrics.Config{FilterDefault: true, TimerGranularity: time.Millisecond}, s)
 	return s
 })
 
-// NodeMetrics returns a sink that gets the metrics of this member from now on, with those of serf, broadcast and view
-// on top of it, and without Config.MetricLabels. Later calls return the same one. The global sink gets what it got before.
+// NodeMetrics returns a sink that gets the metrics of this member from now on, with those of serf,
+// broadcast and view on top of it, and without Config.MetricLabels. Later calls return the same
+// one. The global sink gets what it got before.
 func NodeMetrics(list *memberlist.Memberlist) *MetricSink {
 	m := layer.Of(list).Meter
 	sink := new(MetricSink)
-	sink.SetGauge([]string{meter.HealthScore.Name}, float32(list.GetHealthScore())) // it is reported only when it changes
+	// Set the health score now, because the member reports it only when it changes.
+	sink.SetGauge([]string{meter.HealthScore.Name}, float32(list.GetHealthScore()))
 	if m.HasBus.Load() {
 		sink.SetGauge([]string{meter.BroadcastQueued.Name}, 0)
 		sink.SetGauge([]string{meter.BroadcastBacklog.Name}, 0)
@@ -117,7 +123,8 @@ func (s *MetricSink) add(kind meter.Type, key []string, v float32, labels []metr
 	x.count++
 }
 
-// createLocked returns nil if the series cannot be kept.
+// createLocked adds a series. It returns nil if the name is empty or already has another type, or
+// if the sink is full.
 func (s *MetricSink) createLocked(kind meter.Type, name, labels string) *series {
 	other, ok := s.kinds[name]
 	kindsClash := ok && other != kind
@@ -160,7 +167,8 @@ func (s *MetricSink) write(out *exposition) {
 		c.samples = slices.Clone(x.samples[:min(x.count, uint64(len(x.samples)))])
 		families[x.name] = append(families[x.name], c)
 	}
-	// Known series begin at 0, because Prometheus would otherwise miss their first increase.
+	// Write known series as 0 until they are first reported, or Prometheus would miss their first
+	// increase.
 	for _, why := range reason.All() {
 		const name = "memberlist_dropped"
 		if labels := label("reason", why); s.series[name+labels] == nil {
@@ -177,7 +185,9 @@ func (s *MetricSink) write(out *exposition) {
 		if m.OfBroadcast() && !hasBus {
 			continue
 		}
-		if families[name] == nil && m.Labels == "" && !m.OfView() { // without a group, a lease of 0 would raise an alert
+		// Write no zeros for module view: in a program without a view group, a lease of 0 would
+		// raise an alert.
+		if families[name] == nil && m.Labels == "" && !m.OfView() {
 			families[name] = []series{{kind: m.Type}}
 		}
 	}
@@ -215,7 +225,7 @@ var quantiles = [...]float64{0.5, 0.9, 0.99}
 // exposition is text in the format that Prometheus scrapes.
 type exposition struct {
 	bytes.Buffer
-	name string // of the last family
+	name string // the metric name from the last call of family
 }
 
 func (e *exposition) family(name, kind, help string) {
@@ -223,7 +233,8 @@ func (e *exposition) family(name, kind, help string) {
 	fmt.Fprintf(e, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind)
 }
 
-// line writes a series of the last family. labels are results of label, one after the other.
+// line writes one series of the current metric family. labels is a concatenation of results of the
+// function label.
 func (e *exposition) line(suffix, labels string, value float64) {
 	if labels != "" {
 		labels = "{" + labels[1:] + "}"
@@ -249,7 +260,8 @@ func appendLabel(b []byte, name, value string) []byte {
 	return append(b, '"')
 }
 
-// appendName joins the parts with underscores, which also replace every byte that Prometheus does not allow.
+// appendName appends the parts to b, joined by underscores. Each byte that Prometheus does not
+// allow in a name becomes an underscore too.
 func appendName(b []byte, parts ...string) []byte {
 	for i, part := range parts {
 		if i > 0 {

@@ -10,14 +10,14 @@ import (
 // keptTagSets is how many different sets of tags sharedTags remembers.
 const keptTagSets = 256
 
-// sharedTags gives one map to the records and events that have the same tags, as the pods of a Deployment do. Even
-// a small map is larger than an Event.
+// sharedTags saves memory by giving the same map to all records and events with the same tags, such
+// as those of the pods of a Deployment. Even a small map is larger than an Event.
 type sharedTags struct {
 	mu     sync.Mutex
 	byMeta map[string]map[string]string
 }
 
-// of returns what serf.TagsOf does. The map must not be modified.
+// of returns the tags of n, like serf.TagsOf. The map is shared and must not be modified.
 func (s *sharedTags) of(n *memberlist.Node) map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,12 +10,14 @@ import (
 	"github.com/swimguard/memberlist/status/viewstatus"
 )
 
-// View is a member of a group with agreed views: a *view.Group of the module github.com/swimguard/memberlist/view.
-// A Server calls its methods from any goroutine, and only to answer a request.
+// View is a member of a group with agreed views: a *view.Group of the module
+// github.com/swimguard/memberlist/view. A Server calls its methods from any goroutine, and only to
+// answer a request.
 type View interface {
 	Status() viewstatus.Status
 
-	// Owners returns up to n members for a key, its owner first, or nil without a view. The empty key is the leadership.
+	// Owners returns up to n members for a key, its owner first, or nil without a view. The empty
+	// key is the leadership.
 	Owners(key string, n int) []string
 
 	// Found begins a new epoch. Its error tells people why it has refused.
@@ -29,7 +31,7 @@ type KeyOwners struct {
 	NoLease string   `json:"no_lease,omitempty"` // why this node has no lease; others may have a newer view then
 }
 
-// maxOwners bounds the parameter n.
+// maxOwners is the largest value of the parameter n of /v1/view/owners.
 const maxOwners = 10_000
 
 // viewPaths serves /v1/view and the paths below it.
@@ -61,7 +63,8 @@ func (v *viewPaths) serveOwners(r *http.Request) (any, error) {
 	return KeyOwners{key, append([]string{}, v.group.Owners(key, n)...), v.group.Status().NoLease}, nil
 }
 
-// serveFound is POST /v1/view/found. A second request does not wait for the first, because it would end the new epoch.
+// serveFound is POST /v1/view/found, which starts a new epoch. A concurrent second request is
+// refused instead of queued, because it would end the epoch that the first has just started.
 func (v *viewPaths) serveFound(r *http.Request) (any, error) {
 	if !v.founding.TryLock() {
 		return nil, httpapi.Errorf(http.StatusPreconditionFailed, "another request is founding an epoch")

@@ -36,7 +36,8 @@ func (s *Server) serveWatches(*http.Request) (any, error) {
 	return all, nil
 }
 
-// streamWatch is POST /v1/watch?member=NAME&every=100ms&phi=8. It watches for as long as the client reads.
+// streamWatch is POST /v1/watch?member=NAME&every=100ms&phi=8. It watches the member, and streams
+// its state, until the client disconnects.
 func (s *Server) streamWatch(r *http.Request, out *httpapi.Sender) error {
 	params := httpapi.ParamsOf(r)
 	changes := make(chan memberlist.WatchEvent)
@@ -74,7 +75,8 @@ func (s *Server) streamWatch(r *http.Request, out *httpapi.Sender) error {
 	return nil
 }
 
-// whyNotWatched explains ErrUnknownMember, which Watch also returns for members that the Server lists.
+// whyNotWatched turns ErrUnknownMember from Memberlist.Watch into a helpful error. Watch also
+// returns that error for this node and for failed or left members, which the Server does list.
 func (s *Server) whyNotWatched(name string) error {
 	m, err := s.member(name)
 	switch {

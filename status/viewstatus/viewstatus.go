@@ -25,19 +25,20 @@ type Status struct {
 	// Standby says that this member has asked to own no key and not to lead.
 	Standby bool `json:"standby,omitempty"`
 
-	// Draining counts this member's jobs that are cancelled and have not returned. Overdue counts those of them
-	// that have outlasted Config.Drain, and OverdueKeys names the first.
+	// Draining counts this member's jobs that are cancelled and have not returned. Overdue counts
+	// those of them that have outlasted Config.Drain, and OverdueKeys names the first.
 	Draining    int      `json:"draining,omitempty"`
 	Overdue     int      `json:"overdue,omitempty"`
 	OverdueKeys []string `json:"overdue_keys,omitempty"`
 
-	// Idle counts the keys that this member holds although their Own or Lead has returned, so that no member runs
-	// their jobs. IdleKeys names the first. The empty key is the leadership.
+	// Idle counts the keys that this member holds although their Own or Lead has returned, so that
+	// no member runs their jobs. IdleKeys names the first. The empty key is the leadership.
 	Idle     int      `json:"idle,omitempty"`
 	IdleKeys []string `json:"idle_keys,omitempty"`
 
-	// WaitsFor names the first members for which a bootstrap by Config.Roster waits; NoLease says why. RosterError is why
-	// the last answer of the roster was of no use. A group with a quorum works in spite of that.
+	// WaitsFor names the first members for which a bootstrap by Config.Roster waits; NoLease says
+	// why. RosterError is why the last answer of the roster was of no use. A group with a quorum
+	// works in spite of that.
 	WaitsFor    []string `json:"waits_for,omitempty"`
 	RosterError string   `json:"roster_error,omitempty"`
 
@@ -46,9 +47,9 @@ type Status struct {
 	NoLease   string        `json:"no_lease,omitempty"` // why this member has no lease, and what to do; empty while it has one
 
 	// Voters is the newest committee that this member knows. Spare is how many more of them may
-	// fail. It is negative if the voters in reach are no majority, and 0 if none is known.
-	// A change of the committee also needs a majority of the former one. While only that majority is
-	// missing and no coordinator answers, both fields describe the former committee.
+	// fail. It is negative if the voters in reach are no majority, and 0 if none is known. A change
+	// of the committee also needs a majority of the former one. While only that majority is missing
+	// and no coordinator answers, both fields describe the former committee.
 	Voters []Voter `json:"voters,omitempty"`
 	Spare  int     `json:"spare"`
 
@@ -83,7 +84,8 @@ type Voter struct {
 	Coordinator bool   `json:"coordinator,omitempty"`
 }
 
-// Change is a view, and why it came. The lists are empty if this member has not seen the view before it.
+// Change is a view, and why it came. The lists are empty if this member has not seen the view
+// before it.
 type Change struct {
 	Time    time.Time `json:"time"` // when this member learned of it
 	Epoch   uint64    `json:"epoch"`
