@@ -11,16 +11,17 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// A node cannot rely on other members to join an address, because their sources may not name it.
-// So outside its turn, a node checks whether the address answers. Unlike a join, a check sends
-// no user state, and the seed has nothing to merge.
+// In each round, only a few members join a seed that is missing from the cluster. But a node cannot
+// rely on the others, because their sources may not list that seed. So a node that does not join
+// the seed in this round checks whether it answers, and joins if it does. A check is cheaper than a
+// join: it sends no user state, and the seed has nothing to merge.
 //
-// Each member checks a missing seed in each round. Among 200 that is about 12 connections a second,
-// and a frozen seed finds them all waiting when it resumes. If the seed answers but refuses joins,
-// each member also tries a join that often.
+// Each member checks a missing seed in each round. With 200 members that is about 12 connections a
+// second, and a frozen seed finds them all waiting when it resumes. If the seed answers but refuses
+// joins, each member also tries a join that often.
 
-// toCheck returns up to atOnce of the missing addresses that are not among own, beginning with
-// those whose last check is oldest.
+// toCheck returns up to atOnce missing IP addresses to check, the least recently checked first. It
+// leaves out those in own, which this node joins in this round anyway.
 func (f *follower) toCheck(missing, own []string) []string {
 	maps.DeleteFunc(f.checked, func(address string, _ time.Time) bool {
 		return f.known[address].IsZero() // a member has the address, or the source has dropped it
@@ -37,7 +38,8 @@ func (f *follower) toCheck(missing, own []string) []string {
 }
 
 // joinAnswered joins the addresses that have answered a check. A seed that was frozen answers many
-// members at once, so most of them wait for some seconds, and find that another one has joined it.
+// members at once. So most members first wait for a few seconds, and skip the join if the seed has
+// become a member meanwhile.
 func (f *follower) joinAnswered(ctx context.Context, answered []string) error {
 	if len(answered) == 0 {
 		return nil

@@ -7,18 +7,22 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
-// sourceFailure makes a problem of a source that keeps failing, because without it a split stays unnoticed.
+// sourceFailure raises a problem in Status when the source keeps failing. Without a working source,
+// a split of the cluster would go unnoticed.
 type sourceFailure struct{ since time.Time }
 
 const (
-	// A node with members can do without its source for a while, as during the maintenance of an API.
+	// If the node has other members, a failing source is a problem only after sourceFailureTimeout.
+	// Such a node can do without its source for a while, as during the maintenance of an API.
 	sourceFailureTimeout = 10 * time.Minute
 
-	// A problem outlasts the longest round, and ends some time after Follow does.
+	// A raised problem expires after problemLasts unless it is raised again. That is longer than
+	// any round, so the problem expires only after Follow has returned.
 	problemLasts = 2 * sourceTime
 )
 
-// observe takes the error of one call of the source, or nil.
+// observe records the result of one call of the source, and raises or clears the problem. err is
+// nil if the call has succeeded.
 func (s *sourceFailure) observe(problems *problem.List, err error, alone bool) {
 	const origin = "source of seeds"
 	s.since = cmp.Or(s.since, time.Now())

@@ -11,12 +11,14 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// maxAddresses bounds a file, because a node that is alone tries all its addresses again and again.
+// maxAddresses limits the number of addresses in a file, because a node that is alone keeps
+// retrying all of them.
 const maxAddresses = 1 << 16
 
-// File returns the addresses in a text file in UTF-8 or UTF-16, of at most 1 MiB and 65,536 addresses. Line ends, spaces,
-// commas and semicolons separate them, they may have quotes, and # begins a comment. If a word is no address, the error
-// names the first such word and its line, and the other addresses are returned.
+// File returns the addresses in a text file in UTF-8 or UTF-16, of at most 1 MiB and 65,536
+// addresses. Line ends, spaces, commas and semicolons separate them, they may have quotes, and #
+// begins a comment. If a word is no address, the error names the first such word and its line, and
+// the other addresses are returned.
 func File(path string) Source {
 	return resolve.Independent(func(context.Context) (found []string, err error) {
 		text, err := usertext.ReadFile(path)
@@ -42,19 +44,21 @@ func File(path string) Source {
 	})
 }
 
-// withName returns the address that begins at item if its name has a comma, as in x,y/host. Otherwise it returns "".
+// withName handles a node name that contains a comma, as in "x,y/host", which usertext.Items has
+// split. If such an address begins at item, it returns the whole address, and otherwise "".
 func withName(item usertext.Item) string {
 	const longest = 512
 	word, _, _ := strings.Cut(item.Tail[:min(len(item.Tail), longest)], " ")
 	name, _, hasName := strings.Cut(word, "/")
 	hasComma := hasName && strings.HasPrefix(name, item.Text+",")
 	if !hasComma || strings.ContainsAny(name, ".:\t") || check(word) != nil {
-		return "" // with a dot or a colon, the text before the comma is rather an address
+		return "" // a dot or colon suggests that the comma separates two addresses
 	}
 	return word
 }
 
-// skipItems drops the first item, and the others that begin within size bytes from its start.
+// skipItems drops the first item, and all items on the same line that begin within size bytes of
+// its start.
 func skipItems(items []usertext.Item, size int) []usertext.Item {
 	first := items[0]
 	for items = items[1:]; len(items) > 0 && items[0].Line == first.Line && len(first.Tail)-len(items[0].Tail) < size; {
@@ -63,7 +67,7 @@ func skipItems(items []usertext.Item, size int) []usertext.Item {
 	return items
 }
 
-// check returns why word is no address.
+// check returns an error that explains why word is not a valid address, or nil if it is one.
 func check(word string) error {
 	if strings.Contains(word, "://") || strings.HasPrefix(word, "//") {
 		return errors.New("write host[:port], not a URL; # begins a comment")

@@ -16,49 +16,57 @@ import (
 )
 
 const (
-	// Follow asks its source after shortInterval while the node is alone or addresses wait for their first attempt.
-	// Otherwise it waits for defaultInterval and up to half of that again: with an attempt that is 30 s at most.
+	// The intervals between two rounds of Follow. shortInterval applies while the node is alone, or
+	// while some addresses have not been tried yet. Otherwise the interval is defaultInterval plus
+	// up to 50% of jitter. Together with the join attempt, that is 30 s at most.
 	shortInterval   = 2 * time.Second
 	defaultInterval = 13 * time.Second
 
-	// The pauses grow by their length with each crowd of host names, because each needs a look-up.
+	// Each namesPerSlowdown host names lengthen the interval by its base value, because each name
+	// needs a DNS look-up in each round.
 	namesPerSlowdown = 32
 
-	// joiners is how many members, on average, join a missing address in one usual pause without
-	// checking it first. A frozen node serves their joins together when it wakes.
+	// joiners is how many members of the cluster, on average, join a missing address in one
+	// defaultInterval without checking first that it answers. It is small, because a frozen node
+	// must serve all these joins at once when it resumes.
 	joiners = 5
 
-	// joinTime is how long it takes to join a distant node, and to tell all members.
+	// joinTime is the estimated time to join a distant node and to gossip that to all members.
 	joinTime = time.Second
 
-	// atOnce is how many addresses are joined together. One of them usually brings the members at all others.
+	// atOnce is how many addresses one round joins concurrently. One successful join usually makes
+	// the nodes at all other addresses members too.
 	atOnce = 8
 
-	// maxKept is how many addresses are kept, although nothing names them, while a host name cannot be looked up.
+	// maxKept limits how many addresses are kept, although the source no longer lists them, while
+	// the look-up of a host name fails. They may belong to that name.
 	maxKept = 256
 
-	// sourceTime limits one call of the source, because an API may never answer.
+	// sourceTime is the timeout for one call of the source, because an API may never answer.
 	sourceTime = time.Minute
 )
 
 // An Option changes what [Follow] does.
 type Option func(*follower)
 
-// JoinWith makes Follow call join in place of [memberlist.Memberlist.JoinContext], for example that of package serf.
+// JoinWith makes Follow call join in place of [memberlist.Memberlist.JoinContext], for example that
+// of package serf.
 func JoinWith(join func(ctx context.Context, addresses []string) (int, error)) Option {
 	return func(f *follower) { f.join = join }
 }
 
-// OnError makes Follow call report with each error of the source and of a join, on the goroutine of Follow.
+// OnError makes Follow call report with each error of the source and of a join, on the goroutine of
+// Follow.
 func OnError(report func(error)) Option { return func(f *follower) { f.report = report } }
 
 // Follow keeps list joined to its cluster. It asks source at once and then periodically, and joins
 // the addresses that no member has. It usually finds a seed within a minute of when that answers.
 // Follow blocks, so run it on a goroutine: one for each node, with [All] for several sources.
 //
-// Follow merges whatever cluster it finds at these addresses. Only a label, keys and a MergeDelegate keep other clusters out.
-// When source no longer names an address, the node stops trying it. A source that fails removes nothing,
-// and Follow never removes a member. The context of each call of source ends after a minute.
+// Follow merges whatever cluster it finds at these addresses. Only a label, keys and a
+// MergeDelegate keep other clusters out. When source no longer names an address, the node stops
+// trying it. A source that fails removes nothing, and Follow never removes a member. The context of
+// each call of source ends after a minute.
 //
 // If source or a join fails, Follow tries again; use [OnError] to see these errors. A source that
 // keeps failing, or an address that stays outside the cluster, is among
@@ -87,23 +95,26 @@ func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, opt
 	}
 }
 
-// follower is one call of Follow.
+// follower is the state of one call of Follow.
 type follower struct {
 	list   *memberlist.Memberlist
 	source Source
 	join   func(context.Context, []string) (int, error)
 	report func(error)
-	ready  func() // of OnReady, or nil
+	ready  func() // the callback from OnReady, or nil
 	rng    *rand.Rand
 
 	readiness joining.ReadyWait
 	failure   sourceFailure
 
-	whole  []string             // the last answer of source that had no error
-	listed []string             // that, and the addresses of the last answer since then that had any
-	known  map[string]time.Time // what source has named, and its addresses; when each was last tried, or left to others, since a member had it
+	whole  []string // the source's last result without an error
+	listed []string // whole, plus the latest partial result since then
+	// known has the source's entries and the addresses that they resolve to. The value is when this
+	// node last tried the address or left it to other members. It is zero if that has not happened
+	// since a member last had the address.
+	known map[string]time.Time
 
-	names     int             // how many of listed are host names
+	names     int             // number of host names in listed
 	wasMember map[string]bool // the last round's result of LookupSeeds
 
 	checked map[string]time.Time // when each missing address was last checked
@@ -122,7 +133,8 @@ func newFollower(list *memberlist.Memberlist, source Source) *follower {
 	}
 }
 
-// round asks the source, joins some addresses, and returns the time from its beginning to the next round.
+// round calls the source and joins some addresses. It returns the interval from the start of this
+// round to the start of the next.
 func (f *follower) round(ctx context.Context) (interval time.Duration, err error) {
 	listed, failure := f.ask(ctx)
 	if failure != nil && ctx.Err() == nil {
@@ -178,8 +190,9 @@ func (f *follower) joinAll(ctx context.Context, addresses []string) {
 	}
 }
 
-// lookUp returns the result of LookupSeeds. If that has a new address, most nodes wait for some seconds
-// and look again, because one join brings the node there to all members.
+// lookUp returns for each seed address whether a member is there. If a new address has no member,
+// most nodes wait for a few seconds and look again. By then another member has usually joined it,
+// so they need not.
 func (f *follower) lookUp(ctx context.Context) (isMember map[string]bool, err error) {
 	isMember, err = f.lookUpListed(ctx)
 	delay := swim.Stagger(f.rng, f.list.NumMembers(), joiners, joinTime)
@@ -201,11 +214,12 @@ func (f *follower) hasNewAddress(isMember map[string]bool) bool {
 	return false
 }
 
-// slowdown returns the factor by which host names lengthen the pauses.
+// slowdown returns the factor that lengthens the interval if the source lists many host names.
 func (f *follower) slowdown() int { return 1 + f.names/namesPerSlowdown }
 
-// chooseJoins returns the due addresses that this node joins without a check in this round.
-// A new address is always tried, because the source of no other member may name it.
+// chooseJoins returns the due addresses that this node joins in this round without checking them
+// first. It picks known addresses at random, so that only a few members join each one. It always
+// picks a new address, because this node's source may be the only one that lists it.
 func (f *follower) chooseJoins(due []string) (own []string) {
 	members := f.list.NumMembers()
 	for _, address := range due {
@@ -219,8 +233,8 @@ func (f *follower) chooseJoins(due []string) (own []string) {
 	return own
 }
 
-// remember brings f.known up to date, and makes the node forget what is no longer listed. A host name that
-// cannot be looked up keeps its addresses.
+// remember updates f.known, and makes the node forget the addresses that the source no longer
+// lists. While the look-up of a host name fails, it keeps up to maxKept of them.
 func (f *follower) remember(isMember map[string]bool) {
 	now := map[string]time.Time{}
 	for _, arg := range f.listed {
@@ -243,9 +257,10 @@ func (f *follower) remember(isMember map[string]bool) {
 	f.known = now
 }
 
-// due returns the addresses that are worth an attempt, those first that have waited longest.
+// due returns the addresses that are not members and have not been tried recently, the longest
+// waiting first.
 func (f *follower) due(isMember map[string]bool) []string {
-	const minGap = defaultInterval - shortInterval // a round may be quicker than the last
+	const minGap = defaultInterval - shortInterval // leaves slack, because rounds vary in length
 	due := slices.DeleteFunc(slices.Collect(maps.Keys(isMember)), func(address string) bool {
 		return isMember[address] || time.Since(f.known[address]) < minGap
 	})

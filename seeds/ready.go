@@ -65,23 +65,27 @@ func Ready(list *memberlist.Memberlist) error {
 
 func isPacketLoss(p memberlist.Problem) bool { return p.Code == problem.PacketLoss.Code }
 
-// OnReady makes Follow call ready once, on the goroutine of Follow, when the node has joined or appears to be the first
-// member, by the rules of [Ready].
+// OnReady makes Follow call ready once, on the goroutine of Follow, when the node has joined or
+// appears to be the first member, by the rules of [Ready].
 func OnReady(ready func()) Option { return func(f *follower) { f.ready = ready } }
 
-// declareReady calls the program from here, because below the shell, Members would not wait for
-// events.
+// declareReady marks the node as ready, and calls the OnReady callback the first time. The callback
+// is called here and not in package joining, because Members does not wait for events if a function
+// of internal/shell is on its call stack.
 //
-// joining.ReadyWait decides when. A seed may become ready alone, so that neither a first start nor
-// the loss of all members hangs if the others start only after it is ready. The rare cases are:
+// joining.ReadyWait decides when the node is ready. A seed may become ready alone, after a minute.
+// Otherwise a first start, or a restart after the loss of all members, would hang if the other
+// nodes start only once the seed is ready. The details are:
 //
-//   - The minute outlasts a DNS cache of 30 s, and is extended until each address has been tried.
-//   - A name whose look-up times out counts as having no address ten minutes after Follow began.
-//   - A load balancer that leads to the node itself may lead to others next time, so the node tries
-//     it for that minute.
+//   - The minute is longer than a DNS cache of 30 s, and is extended until each address has been
+//     tried.
+//   - A name whose look-up keeps timing out is treated as having no address, from ten minutes after
+//     Follow began.
+//   - A load balancer that routes to the node itself may route to another node next time, so the
+//     node keeps trying it for that minute.
 //   - A seed with another label closes connections without an answer, like a proxy without a
 //     backend. The node then stays unready, unless it has also reached itself at that address.
-//   - With ConfirmNewcomers, another member counts once it has answered a ping.
+//   - With ConfirmNewcomers, another member makes the node ready only once it has answered a ping.
 func (f *follower) declareReady() {
 	first := f.readiness.Declare()
 	if first && f.ready != nil {

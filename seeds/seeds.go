@@ -1,9 +1,11 @@
-// Package seeds finds the addresses through which a node joins its cluster, and keeps the node joined.
+// Package seeds finds the addresses through which a node joins its cluster, and keeps the node
+// joined.
 //
-// A [Source] says which addresses there are now: [DNS], [SRV], [File], several of them with [All], or what a user
-// has typed with [Parse]. Any function of that type will do, for example one that asks a cloud API.
-// [memberlist.Memberlist.JoinUntil] asks a source until the node has another member. [Follow] asks it for as long
-// as the node runs, so that the cluster also becomes one again after all its seeds have been replaced.
+// A [Source] says which addresses there are now: [DNS], [SRV], [File], several of them with [All],
+// or what a user has typed with [Parse]. Any function of that type will do, for example one that
+// asks a cloud API. [memberlist.Memberlist.JoinUntil] asks a source until the node has another
+// member. [Follow] asks it for as long as the node runs, so that the cluster also becomes one again
+// after all its seeds have been replaced.
 //
 // [Ready] is a readiness probe: it fails until the node has joined, and again when it leaves.
 package seeds
@@ -19,18 +21,19 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// Source returns addresses as [memberlist.Memberlist.Join] takes them. With an error it may return those that it
-// has found. DNS, SRV and File look anew at each call, and return an error if they find no address.
+// Source returns addresses as [memberlist.Memberlist.Join] takes them. With an error it may return
+// those that it has found. DNS, SRV and File look anew at each call, and return an error if they
+// find no address.
 type Source = func(context.Context) ([]string, error)
 
-// Tests replace the look-ups.
+// These are variables so that tests can replace the DNS look-ups.
 var (
 	lookupHost = resolve.LookupHost
 	lookupSRV  = resolve.LookupSRV
 )
 
-// DNS returns the addresses in the A and AAAA records of name, which is host[:port]. Without a port, Join uses
-// the port of its own node.
+// DNS returns the addresses in the A and AAAA records of name, which is host[:port]. Without a
+// port, Join uses the port of its own node.
 func DNS(name string) Source {
 	host, port, err := net.SplitHostPort(name)
 	if err != nil {
@@ -55,7 +58,7 @@ func SRV(name string) Source {
 		records, err := lookupSRV(ctx, name)
 		var found []string
 		for _, r := range records {
-			if r.Target != "." { // RFC 2782: the service is not offered
+			if r.Target != "." { // the target "." means that the service is not offered (RFC 2782)
 				found = append(found, net.JoinHostPort(r.Target, strconv.Itoa(int(r.Port))))
 			}
 		}
@@ -84,8 +87,8 @@ func All(sources ...Source) Source { return resolve.Combine(sources) }
 //	srv:NAME             see [SRV]
 //	file:PATH            see [File]; PATH ends only at a comma or with its line
 //
-// "srv:7946" and "file:7946" are hosts with a port. Empty values are allowed, because the first node of a cluster has
-// no seeds. Parse looks nothing up. Its error names a malformed address.
+// "srv:7946" and "file:7946" are hosts with a port. Empty values are allowed, because the first
+// node of a cluster has no seeds. Parse looks nothing up. Its error names a malformed address.
 func Parse(values ...string) (Source, error) {
 	var sources []Source
 	for items := usertext.Items(strings.Join(values, "\n")); len(items) > 0; {
@@ -95,7 +98,9 @@ func Parse(values ...string) (Source, error) {
 		case isList && kind == "srv":
 			sources = append(sources, SRV(name))
 		case isList && kind == "file":
-			if tail := items[0].Tail; strings.HasPrefix(tail, word) { // a path may have spaces, also without quotes
+			// Take the text up to the next comma or the end of the line, because a path may contain
+			// spaces even without quotes.
+			if tail := items[0].Tail; strings.HasPrefix(tail, word) {
 				word, _, _ = strings.Cut(tail, ",")
 			}
 			sources = append(sources, File(usertext.Value(strings.TrimPrefix(word, "file:"))))

@@ -11,11 +11,13 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// Three steps of a round can be slow: the source, the look-up of host names, and the join of silent
-// addresses. During each of them, the node joins the other seeds that answer.
+// Three steps of a round of Follow can be slow: calling the source, looking up host names, and
+// joining addresses that do not answer. One slow seed must not keep a node out of its cluster. So
+// during each of these steps, the node checks the other seeds and joins those that answer.
 
-// meanwhile says how to join the addresses that answer during a slow step. A node with members
-// checks only new addresses, in turns as in lookUp, because each round tries the missing ones anyway.
+// meanwhile returns the settings for joining seeds during a slow step. A node that has other
+// members checks only new addresses, because each round tries the known missing ones anyway. It
+// first waits for a random delay, so that not all members join at once.
 func (f *follower) meanwhile(ctx context.Context) joining.Meanwhile {
 	members := f.list.NumMembers()
 	skip := make(map[string]bool, len(f.wasMember))
@@ -38,14 +40,14 @@ func (f *follower) joinOne(ctx context.Context, address string) {
 	}
 }
 
-// ask returns the answer of the source.
+// ask calls the source, with the timeout sourceTime, and joins seeds that answer in the meantime.
 func (f *follower) ask(ctx context.Context) (listed []string, err error) {
 	limited, cancel := context.WithTimeout(ctx, sourceTime)
 	defer cancel()
 	return layer.Of(f.list).Joiner.AskSource(limited, f.meanwhile(ctx), f.source)
 }
 
-// lookUpListed returns the result of LookupSeeds.
+// lookUpListed calls LookupSeeds for f.listed, and joins seeds that answer in the meantime.
 func (f *follower) lookUpListed(ctx context.Context) (isMember map[string]bool, err error) {
 	layer.Of(f.list).Joiner.JoinMeanwhile(ctx, f.meanwhile(ctx), func(ctx context.Context) {
 		isMember, err = f.list.LookupSeeds(ctx, f.listed)
@@ -53,8 +55,9 @@ func (f *follower) lookUpListed(ctx context.Context) (isMember map[string]bool, 
 	return isMember, err
 }
 
-// joinBatch joins batch. If the node is still alone after joinTime, it interrupts that for the
-// first address of rest that answers.
+// joinBatch joins the addresses in batch. If the node is still alone after joinTime, it also checks
+// the addresses in rest. When one of those answers, it cancels the batch and joins that address
+// instead.
 func (f *follower) joinBatch(ctx context.Context, batch, rest []string) {
 	if len(rest) == 0 || f.list.NumMembers() > 1 {
 		f.joinAll(ctx, batch)
@@ -84,7 +87,9 @@ func (f *follower) joinBatch(ctx context.Context, batch, rest []string) {
 	giveUp()
 	for address := range found {
 		f.joinOne(ctx, address)
-		if !node.KnowsOthers() { // a quick refusal must not displace a slow seed
+		// If that join has failed, retry the batch. Otherwise an address that refuses quickly would
+		// always win over a seed that is slow but works.
+		if !node.KnowsOthers() {
 			f.joinAll(ctx, batch)
 		}
 	}
