@@ -7,35 +7,43 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
+// This file keeps keys from moving back and forth to a member that is suspected again and again,
+// for example because it keeps pausing. Such a member has "relapsed", and gets its keys back only
+// when it has been stable for a while.
+
 const (
-	// A member that is suspected within quietTime of a refutation has relapsed, until it has not been suspect for that long.
+	// A member relapses if it is suspected again within quietTime of a refutation. It recovers when
+	// it has not been suspect for quietTime.
 	quietTime = 10 * time.Second
 
-	// The suspicions must add up to leastTotal. Those that come from lost packets are refuted much sooner.
+	// A relapse also requires that the member's suspicions have lasted for leastTotal in all.
+	// Suspicions that are caused by lost packets are refuted much sooner.
 	leastTotal = 2 * time.Second
 
-	// If more than one member in relapseShare was suspect within quietTime, or more than one in a smaller cluster, the fault is
-	// probably that of the network or of this node.
+	// Relapses are ignored if more than 1/relapseShare of the members, and at least two, were
+	// suspect within quietTime. The fault is then probably in the network or in this node.
 	relapseShare = 8
 )
 
 // suspicions has the members that are suspect or have refuted within quietTime, by name.
 type suspicions map[string]suspicion
 
-// suspicion is a series of suspicions of one member, each within quietTime of the last refutation.
+// suspicion sums up a series of suspicions of one member. Each began within quietTime of the
+// previous refutation.
 type suspicion struct {
 	count   int
-	total   time.Duration // of those that are refuted
-	began   time.Time     // the last one
-	expires time.Time     // zero while the member is suspect
+	total   time.Duration // summed duration of the suspicions that were refuted
+	began   time.Time     // when the latest suspicion began
+	expires time.Time     // quietTime after the last refutation; zero while the member is suspect
 	streak  streak
 }
 
-// relapsed reports whether the member stays without keys after a refutation. One that can send but
-// receives nothing keeps refuting, and gets its keys back several times before it is declared dead.
+// relapsed reports whether the member stays without keys even after a refutation. Otherwise a
+// member that can send but receives nothing would keep refuting, and get its keys back several
+// times before it is declared dead.
 func (s suspicion) relapsed() bool { return s.count > 1 && s.total >= leastTotal }
 
-// after returns the suspicions once the list shows these members.
+// after returns the updated suspicions for a new member list. It does not modify old.
 func (old suspicions) after(now time.Time, members []*memberlist.Node) suspicions {
 	next := suspicions{}
 	for _, m := range members {
@@ -74,8 +82,9 @@ func (all suspicions) nextExpiry() <-chan time.Time {
 	return time.After(time.Until(slices.MinFunc(ends, time.Time.Compare)))
 }
 
-// withoutRelapsed returns the owners that have not relapsed. It returns all owners if too many of the listed members
-// were suspect lately, or if only suspects would remain.
+// withoutRelapsed returns the owners that have not relapsed. listed is the size of the member list.
+// It returns all owners if too many members were suspect within quietTime, or if only suspects
+// would remain.
 func (all suspicions) withoutRelapsed(owners []*memberlist.Node, listed int) []*memberlist.Node {
 	if len(all) == 0 || len(all) > max(1, listed/relapseShare) {
 		return owners

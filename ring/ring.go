@@ -5,16 +5,18 @@
 //		forward(owner, key)
 //	}
 //
-// Members with the same list agree on the owners without a message, and a member that joins or goes moves only its own
-// keys. The method is rendezvous hashing over the names. It never changes between releases, and module view chooses the
-// same owners among the same members, except for the empty key, which is its leader's.
+// Members with the same list agree on the owners without a message, and a member that joins or goes
+// moves only its own keys. The method is rendezvous hashing over the names. It never changes
+// between releases, and module view chooses the same owners among the same members, except for the
+// empty key, which is its leader's.
 //
-// The list is eventually consistent, so just after a change, and during a partition, two members can own one key.
-// That also holds while Config.FlapHold hides a flapping member, or the others avoid one that loses packets or
-// keeps pausing. Such a member still lists itself.
-// A cache tolerates that. For a single writer use module view.
+// The list is eventually consistent, so just after a change, and during a partition, two members
+// can own one key. That also holds while Config.FlapHold hides a flapping member, or the others
+// avoid one that loses packets or keeps pausing. Such a member still lists itself. A cache
+// tolerates that. For a single writer use module view.
 //
-// With package serf, pass Serf.Memberlist(), and read tags with serf.TagsOf. The other members may run hashicorp/memberlist.
+// With package serf, pass Serf.Memberlist(), and read tags with serf.TagsOf. The other members may
+// run hashicorp/memberlist.
 package ring
 
 import (
@@ -30,11 +32,13 @@ import (
 
 // Options are the settings of a Ring. The zero value works. All members should have the same.
 type Options struct {
-	// Filter reports whether a member takes keys, for example by a role or a warm-up flag in its metadata. Nil admits all.
-	// It is called for each member after each change of the list, so it must be quick, and depend on the node alone.
+	// Filter reports whether a member takes keys, for example by a role or a warm-up flag in its
+	// metadata. Nil admits all. It is called for each member after each change of the list, so it
+	// must be quick, and depend on the node alone.
 	Filter func(*memberlist.Node) bool
 
-	// KeepSuspects lets a suspect keep its keys until it is declared dead. That suits data that is costly to move.
+	// KeepSuspects lets a suspect keep its keys until it is declared dead. That suits data that is
+	// costly to move.
 	//
 	// Otherwise its keys go to other members until it refutes, or, if it is suspected repeatedly,
 	// until it has been stable for a while. Suspects still keep their keys if they are more than
@@ -42,9 +46,9 @@ type Options struct {
 	KeepSuspects bool
 }
 
-// Ring follows a Memberlist, a moment behind its method Members, so a slow EventDelegate delays it too.
-// All methods may be called from any goroutine.
-// The nodes that they return are shared, and must not be modified.
+// Ring follows a Memberlist, a moment behind its method Members, so a slow EventDelegate delays it
+// too. All methods may be called from any goroutine. The nodes that they return are shared, and
+// must not be modified.
 type Ring struct {
 	now   atomic.Pointer[state]
 	ended context.Context
@@ -53,11 +57,11 @@ type Ring struct {
 
 type state struct {
 	*Snapshot
-	changed chan struct{} // closed when a state with other owners follows
+	changed chan struct{} // closed when a later state has different owners
 }
 
-// New returns a ring of the present members. It follows list in the background, until Close or the Shutdown of list.
-// After that it keeps its last owners.
+// New returns a ring of the present members. It follows list in the background, until Close or the
+// Shutdown of list. After that it keeps its last owners.
 func New(list *memberlist.Memberlist, o Options) *Ring {
 	r := new(Ring)
 	r.ended, r.end = context.WithCancelCause(context.Background())
@@ -77,7 +81,8 @@ func New(list *memberlist.Memberlist, o Options) *Ring {
 	return r
 }
 
-// follow publishes the owners after each list, and when a past suspicion stops counting.
+// follow publishes new owners for each member list that it receives, and whenever the record of a
+// past suspicion expires.
 func (r *Ring) follow(lists <-chan []*memberlist.Node, o Options, explain explainer) {
 	var members []*memberlist.Node
 	var recent suspicions
@@ -100,8 +105,8 @@ func (r *Ring) follow(lists <-chan []*memberlist.Node, o Options, explain explai
 
 // choose returns the members that take keys. It modifies the slice.
 //
-// If more than half are suspect, the fault is probably this node's. Exactly half is not enough, so
-// a cluster of two fails over at once.
+// If more than half of the members are suspect, the fault is probably this node's, so they keep
+// their keys. Exactly half is not enough, so that a cluster of two fails over at once.
 func (o Options) choose(members []*memberlist.Node) []*memberlist.Node {
 	keepSuspects := o.KeepSuspects || 2*countSuspects(members) > len(members)
 	if o.Filter != nil {
@@ -137,15 +142,17 @@ func (r *Ring) publish(s *Snapshot) {
 // Snapshot returns the present owners, for several lookups that must agree.
 func (r *Ring) Snapshot() *Snapshot { return r.now.Load().Snapshot }
 
-// Owner returns the owner of a key, or nil if no member takes keys. It takes no lock and allocates nothing.
+// Owner returns the owner of a key, or nil if no member takes keys. It takes no lock and allocates
+// nothing.
 func (r *Ring) Owner(key string) *memberlist.Node { return r.Snapshot().Owner(key) }
 
-// Owners returns up to n members for the replicas of a key: the owner, and those that follow if it goes.
+// Owners returns up to n members for the replicas of a key: the owner, and those that follow if it
+// goes.
 func (r *Ring) Owners(key string, n int) []*memberlist.Node { return r.Snapshot().Owners(key, n) }
 
-// Changes yields the present owners, and new ones whenever an owner comes or goes, or changes its address or metadata.
-// A slow loop gets the newest. The last iteration yields an error: the cause of ctx, or memberlist.ErrShutdown, also
-// after Close.
+// Changes yields the present owners, and new ones whenever an owner comes or goes, or changes its
+// address or metadata. A slow loop gets the newest. The last iteration yields an error: the cause
+// of ctx, or memberlist.ErrShutdown, also after Close.
 func (r *Ring) Changes(ctx context.Context) iter.Seq2[*Snapshot, error] {
 	return func(yield func(*Snapshot, error) bool) {
 		for ctx.Err() == nil {
