@@ -43,7 +43,7 @@ agent's flags for that time. The exit status is 4 if there are none, or if
 }
 
 type advice struct {
-	Flags   []string          `json:"flags"` // for the agent, besides those that were given
+	Flags   []string          `json:"flags"` // to add to the agent's given flags
 	Given   whatif.Prediction `json:"given"`
 	Advised whatif.Prediction `json:"advised"`
 	Checked whatif.Checked    `json:"checked,omitzero"`

@@ -24,18 +24,18 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// client is one run of a verb: its streams, the flags that verbs share, and its way to the agent.
+// client is one run of a subcommand: its streams, the shared flags, and the agent's address.
 type client struct {
 	streams
-	words   []string // the command line after the verb
+	words   []string // the command line after the subcommand
 	agent   string
 	json    bool
 	timeout time.Duration
 
-	base, token string // set by connect
+	base, token string // base URL and bearer token; set by connect
 }
 
-// connect finds the agent, once.
+// connect resolves -agent to a URL or a socket. Further calls do nothing.
 func (c *client) connect() (err error) {
 	if c.base != "" {
 		return nil
@@ -67,7 +67,7 @@ func (c *client) connect() (err error) {
 
 var errTimeout = errors.New("-timeout has passed")
 
-// noAnswer explains an error of the connection.
+// noAnswer turns a connection error into an exitNoAgent error with advice.
 func (c *client) noAnswer(err error) error {
 	advice := "check that it runs, or choose another with -agent"
 	if errors.Is(err, os.ErrPermission) {
@@ -126,7 +126,7 @@ func (c *client) open(ctx context.Context, request string, body any) (io.ReadClo
 	return nil, &refusal
 }
 
-// agentInfo is a request that every agent answers, and no program that serves package status.
+// agentInfo is a request that agents answer, but programs that only serve package status do not.
 const agentInfo = "GET /v1/agent/info"
 
 var errProgram = errors.New("that needs an agent, and -agent is the status page of a program; there, use info, members, explain, map, rtt, view, or watch without -log")
@@ -147,11 +147,13 @@ func (c *client) needsAnAgent(ctx context.Context, request string, code int, ref
 	return errors.Is(err, errProgram)
 }
 
-// maxAnswer is in bytes. The largest answer is a full probe log, with about 30 MB.
+// maxAnswer limits the size of a response, in bytes. The largest real response is a full probe log,
+// with about 30 MB.
 const maxAnswer = 128 << 20
 
-// read returns a whole answer within -timeout. Some requests wait in a queue of the agent. So after
-// half of that time, read asks for something that never waits, to tell a busy agent from a hung one.
+// read returns the whole response to a request, within -timeout. Some requests wait in a queue of
+// the agent. So after half of the timeout, read also sends a request that never waits: if that one
+// is answered, the agent is busy and not hung.
 func (c *client) read(request string, body any) ([]byte, error) {
 	if err := c.connect(); err != nil {
 		return nil, err
@@ -199,8 +201,9 @@ func call[T any](c *client, request string, body any) (answer T, err error) {
 	return answer, err
 }
 
-// follow passes the values of a stream to the callback each, until it returns false or ctx ends. pause is the longest
-// time between two lines of a working agent. -timeout limits the wait for the stream, and any silence beyond pause.
+// follow passes each value of a streamed response to the callback each, until the callback returns
+// false or ctx ends. maxGap is the longest time between two lines from a working agent. follow
+// fails if the stream does not open within -timeout, or is silent for maxGap plus -timeout.
 func follow[T any](ctx context.Context, c *client, request string, body any, maxGap time.Duration, each func(T) bool) error {
 	stream, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -214,7 +217,9 @@ func follow[T any](ctx context.Context, c *client, request string, body any, max
 	lines := bufio.NewScanner(answer)
 	scan := func() bool {
 		timer.Reset(maxGap + c.timeout)
-		defer timer.Stop() // the timer must not run during the callback, which may wait for the reader of the output
+		// Stop the timer before the callback runs, because a slow reader of our output can block
+		// it.
+		defer timer.Stop()
 		return lines.Scan()
 	}
 	for lines.Buffer(nil, maxAnswer); scan() && ctx.Err() == nil; {
@@ -229,7 +234,7 @@ func follow[T any](ctx context.Context, c *client, request string, body any, max
 	return c.noAnswer(cmp.Or(context.Cause(stream), errors.New("the connection has ended")))
 }
 
-// callAndPrint sends a request whose answer is an agent.Done, and prints that.
+// callAndPrint sends a request whose response is an agent.Done, and prints its text.
 func (c *client) callAndPrint(request string, body any) error {
 	done, err := call[agent.Done](c, request, body)
 	if err == nil {

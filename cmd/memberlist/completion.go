@@ -14,7 +14,8 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// completionScripts ask "memberlist completion -- WORDS" for candidates, and offer files if there are none.
+// completionScripts get candidates from "memberlist completion -- WORDS", and offer file names if
+// there are none.
 var completionScripts = map[string]string{
 	"bash": `_memberlist() {
 	local words
@@ -51,7 +52,8 @@ func completionSubcommand() subcommand {
 	}
 }
 
-// shellSafe matches the candidates that are offered. Names come from the network, and bash inserts them without quotes.
+// shellSafe matches the words that are safe to offer as completions. Member names come from the
+// network, and bash inserts them without quotes.
 var shellSafe = regexp.MustCompile(`^[\w.@+/-]+$`)
 
 func complete(c *client, args []string) error {
@@ -71,7 +73,7 @@ func complete(c *client, args []string) error {
 	return nil
 }
 
-// candidates returns what may follow the words before the one that is being typed.
+// candidates returns the possible completions of the word typed, which follows the words before.
 func candidates(before []string, typed string, std streams) (words []string) {
 	if len(before) == 0 || before[0] == "help" {
 		return subcommandNames()
@@ -100,7 +102,7 @@ func candidates(before []string, typed string, std streams) (words []string) {
 	case previous == "keys":
 		return []string{"list", "install", "use", "remove"}
 	case previous == "-member" || slices.Contains([]string{"rtt", "explain", "watch", "forget"}, v.name):
-		option.Parse(fs, before[1:]) // for -agent
+		option.Parse(fs, before[1:]) // to pick up -agent
 		c.timeout = time.Second
 		members, _ := call[[]status.Member](c, "GET /v1/members", nil)
 		for _, m := range members {

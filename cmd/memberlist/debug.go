@@ -18,14 +18,15 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// debugParts are the files of an archive that take one request each. Events and the log are
-// left out, because payloads and the output of handlers may hold secrets.
+// debugParts maps files of the debug archive to the HTTP paths that supply them. Events and the log
+// are left out, because payloads and the output of handlers may hold secrets.
 var debugParts = map[string]string{
 	"info.json": "/v1/info", "agent.json": "/v1/agent/info", "settings.json": "/v1/settings", "members.json": "/v1/members",
 	"probes.json": "/v1/probes", "map.json": "/v1/map?cells=yes", "history.json": "/v1/history", "metrics.txt": "/metrics",
 }
 
-// maxExplained is how many members an archive explains. It takes those whose state has changed last.
+// maxExplained limits the members whose explanation goes into the archive. Those whose state has
+// changed most recently are chosen.
 const maxExplained = 256
 
 var debugSubcommand = subcommand{
@@ -59,7 +60,8 @@ but no keys, tokens, handlers, webhook addresses or payloads.`,
 	},
 }
 
-// gather goes on when a part cannot be read, because the archive is needed most when the agent is partly stuck.
+// gather collects the files of the archive. It skips unreadable parts, because the archive is
+// needed most when the agent is partly stuck.
 func (c *client) gather(profileFor time.Duration) (files map[string][]byte, missing []string, err error) {
 	if err := c.connect(); err != nil {
 		return nil, nil, err
@@ -99,7 +101,7 @@ func (c *client) gather(profileFor time.Duration) (files map[string][]byte, miss
 	return files, missing, nil
 }
 
-// tarball ignores errors, because it writes to memory.
+// tarball packs files into a .tar.gz archive. It ignores errors, because it writes to memory.
 func tarball(files map[string][]byte) []byte {
 	var b bytes.Buffer
 	zipped := gzip.NewWriter(&b)

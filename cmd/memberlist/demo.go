@@ -12,18 +12,18 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// demoNames are the members in this process, in the order in which they start.
+// demoNames are the names of the members that run in this process, in the order of their start.
 var demoNames = []string{"alder", "birch", "cedar", "elm", "fir", "holly", "larch", "maple"}
 
 const (
-	// demoStepDelay is the time to read a step before the next begins.
+	// demoStepDelay gives the user time to read one step before the next begins.
 	demoStepDelay = 1500 * time.Millisecond
 
-	// demoTimeout is how long a step may take that needs a few rounds of gossip.
+	// demoTimeout is the time limit for a step that needs a few rounds of gossip.
 	demoTimeout = 5 * time.Second
 
-	// demoPoll is how often the demo checks a condition. Times that come from no callback
-	// are only as exact as this.
+	// demoPoll is how often the demo checks a condition. A time that is found by polling, and not
+	// taken in a callback, is only this exact.
 	demoPoll = 5 * time.Millisecond
 )
 
@@ -73,13 +73,13 @@ type demo struct {
 	conf     *memberlist.Config // settings that all members have in common
 	members  []*demoMember
 
-	// Of the child process, once it has joined:
-	idleConnsOpenAt time.Time // when its wires are open
+	// These are set by the step that starts the child process.
+	idleConnsOpenAt time.Time // when the child's crash-detection connections will be open
 	killChild       func()
 }
 
-// demoStep is a part of the demo. run returns an error if something did not happen as the
-// text says.
+// demoStep is one step of the demo. run returns an error if the cluster did not behave as the
+// printed text says.
 type demoStep struct {
 	title string
 	run   func(*demo) error
@@ -161,7 +161,7 @@ func names(ms []*demoMember) []string {
 	return s
 }
 
-// until waits until cond is true and reports whether that happened within patience.
+// until waits until cond is true, and reports whether that happened within timeout.
 func until(timeout time.Duration, cond func() bool) bool {
 	for end := time.Now().Add(timeout); !cond(); time.Sleep(demoPoll) {
 		if time.Now().After(end) {
@@ -171,8 +171,8 @@ func until(timeout time.Duration, cond func() bool) bool {
 	return true
 }
 
-// all waits until told reports true for every member in ms. It returns how long after
-// begin the first and the last of them were told. what is for the error "birch and elm
+// all waits until notified reports true for every member in ms. It returns how long after begin the
+// first and the last of them were notified. what completes the error message, as in "birch and elm
 // did not <what> within 5s".
 func all(ms []*demoMember, begin time.Time, timeout time.Duration, what string, notified func(*demoMember) (time.Time, bool)) (first, last time.Duration, err error) {
 	var missing []*demoMember
@@ -186,7 +186,7 @@ func all(ms []*demoMember, begin time.Time, timeout time.Duration, what string, 
 				missing = append(missing, m)
 				continue
 			}
-			after := max(at.Sub(begin), 1) // first is 0 until a member was told
+			after := max(at.Sub(begin), 1) // at least 1, because first == 0 means "not set yet"
 			if first == 0 || after < first {
 				first = after
 			}

@@ -18,7 +18,8 @@ func startChild(seed string, logs io.Writer) (kill func(), err error) {
 	}
 	child := exec.Command(self, "demo", "-child", seed)
 	child.Stderr = logs
-	// The kernel closes this pipe however the demo ends, and then the child ends too.
+	// The child exits when its standard input ends. The kernel closes this pipe even if the demo
+	// crashes, so the child is never left running.
 	if _, err := child.StdinPipe(); err != nil {
 		return nil, err
 	}

@@ -13,13 +13,14 @@ import (
 	"github.com/swimguard/memberlist/internal/httpapi"
 )
 
-// demoFault is a switch on the page.
+// demoFault is a fault that the user can switch on and off on the demo's status page.
 type demoFault struct {
 	ID    string `json:"id"`
 	Title string `json:"title"`
 	On    bool   `json:"on"`
 
-	// A fault either loses and delays the packets on some ways between racks, or stops a host.
+	// A fault either drops or delays the packets between the racks for which hits is true, or it
+	// stops host.
 	hits  func(from, to string) bool
 	loss  float64
 	delay time.Duration
@@ -40,7 +41,7 @@ func demoFaults() []demoFault {
 	}
 }
 
-// demoNetwork has the faults that drop or delay packets between racks.
+// demoNetwork holds the faults, and works out the loss and the delay between two racks.
 type demoNetwork struct {
 	mu     sync.Mutex
 	rackAt map[string]string // by address
@@ -73,7 +74,8 @@ func (n *demoNetwork) switches() []demoFault {
 	return slices.Clone(n.faults)
 }
 
-// rackTransport applies the faults to what a member sends. The members and the map know nothing of the switches.
+// rackTransport applies the faults to what a member sends. The members and the latency map do not
+// know which faults are on, so they have to detect them.
 type rackTransport struct {
 	memberlist.Transport
 	network *demoNetwork
@@ -83,11 +85,12 @@ type rackTransport struct {
 func (t rackTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	now := time.Now()
 	loss, delay := t.network.way(t.rack, addr)
-	if delay == 0 { // inside the rack
+	if delay == 0 { // the target is in the same rack
 		return t.Transport.WriteTo(b, addr)
 	}
 	if rand.Float64() >= loss {
-		time.AfterFunc(delay, func() { t.Transport.WriteTo(b, addr) }) // an error is one more lost packet
+		// A failed write is just one more lost packet.
+		time.AfterFunc(delay, func() { t.Transport.WriteTo(b, addr) })
 	}
 	return now, nil
 }
@@ -99,7 +102,7 @@ func (t rackTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn
 	return t.Transport.DialTimeout(addr, timeout)
 }
 
-// serveSwitch is POST /v1/faults?id=rack&on=yes.
+// serveSwitch switches a fault on or off. It serves POST /v1/faults?id=rack&on=yes.
 func (d *pageDemo) serveSwitch(r *http.Request) (any, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

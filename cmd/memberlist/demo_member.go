@@ -18,15 +18,15 @@ import (
 type demoMember struct {
 	name    string
 	node    *serf.Serf
-	list    *memberlist.Memberlist // the layer below node
+	list    *memberlist.Memberlist // the Memberlist that node runs on
 	running bool                   // false after the member has left
 
 	mu      sync.Mutex
-	events  map[string]time.Time // when each user event came, by name and payload
-	changes map[string]change    // the latest for each member
+	events  map[string]time.Time // when each user event arrived, by name and payload
+	changes map[string]change    // the latest event about each member, by name
 }
 
-// change is an event about a member.
+// change is an event about a member, with the time of its arrival.
 type change struct {
 	at time.Time
 	serf.Member
@@ -47,8 +47,8 @@ func demoConfig(name string, logs io.Writer) *memberlist.Config {
 	return c
 }
 
-// stopMember ends a member when the demo is over. It leaves first, or the log would end in
-// warnings. It does not wait until the others have heard that, because they end too.
+// stopMember ends a member when the demo is over. The member leaves first, or the log would end in
+// warnings. It does not wait for the leave to spread, because the other members stop too.
 func stopMember(node *serf.Serf) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -61,7 +61,8 @@ func startMember(list *memberlist.Config) (m *demoMember, err error) {
 	m = &demoMember{name: list.Name, running: true, events: map[string]time.Time{}, changes: map[string]change{}}
 	c := agent.SerfConfig(list, demoTags)
 	c.OnMemberEvent, c.OnUserEvent = m.handleMemberEvent, m.handleUserEvent
-	c.OnQuery = func(q *serf.Query) { q.Respond([]byte(demoLoad(m.name))) } // the step notices a missing answer
+	// An error is ignored here, because the demo step reports a missing answer.
+	c.OnQuery = func(q *serf.Query) { q.Respond([]byte(demoLoad(m.name))) }
 	m.node, err = serf.Create(c)
 	if err != nil {
 		return nil, fmt.Errorf("%s could not start: %w", m.name, err)
@@ -70,7 +71,7 @@ func startMember(list *memberlist.Config) (m *demoMember, err error) {
 	return m, nil
 }
 
-// demoLoad invents the load of a member.
+// demoLoad returns a made-up load figure for a member.
 func demoLoad(name string) string { return strconv.Itoa(int(name[0])*37%100) + "%" }
 
 func (m *demoMember) handleUserEvent(e serf.UserEvent) {
@@ -95,7 +96,8 @@ func (m *demoMember) received(name, payload string) (time.Time, bool) {
 	return at, ok
 }
 
-// latest returns what this member was last told about name. Its status is none if it was told nothing.
+// latest returns the last event that this member got about the member name. If there was none, the
+// status is serf.StatusNone.
 func (m *demoMember) latest(name string) change {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -21,7 +21,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// A name such as b2-5 means host 5 of rack b2, which is in zone b.
+// In a member name such as b2-5, b is the zone, b2 the rack, and 5 the host.
 var demoRacks = []string{"a1", "a2", "b1", "b2"}
 
 const (
@@ -37,11 +37,11 @@ type pageDemo struct {
 	network demoNetwork
 	page    *status.Server
 
-	mu    sync.Mutex // network.mu is taken under it
+	mu    sync.Mutex // lock this before network.mu
 	hosts map[string]*serf.Serf
 }
 
-// runPageDemo serves the page until a signal comes.
+// runPageDemo starts the cluster, and serves its status page until SIGINT or SIGTERM.
 func runPageDemo(addr string, out, logs io.Writer) error {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
@@ -93,14 +93,15 @@ func (d *pageDemo) startHost(name string, port int) error {
 	zone, rack := name[:1], name[:2]
 	c := demoConfig(name, d.logs)
 	c.Transport = rackTransport{transport, &d.network, rack}
-	// The intervals are short because a person waits. FlapHold is off because the same fault is switched on many times.
+	// The intervals are short, so that faults show quickly. FlapHold is off, because the user may
+	// switch the same fault on many times.
 	c.ProbeInterval = 250 * time.Millisecond
 	c.ProbeTimeout = 125 * time.Millisecond
 	c.GossipInterval = 50 * time.Millisecond
 	c.HealInterval = 2 * time.Second
 	c.PushPullInterval = 5 * time.Second
 	c.FlapHold = -1
-	c.EnableCompression = false // saves processor time
+	c.EnableCompression = false // saves CPU time
 	host, err := serf.Create(agent.SerfConfig(c, map[string]string{"zone": zone, "rack": rack}))
 	if err != nil {
 		transport.Shutdown()
@@ -110,7 +111,8 @@ func (d *pageDemo) startHost(name string, port int) error {
 	d.network.mu.Lock()
 	d.network.rackAt[host.LocalMember().Address()] = rack
 	d.network.mu.Unlock()
-	host.Join([]string{d.hosts[demoViewer].LocalMember().Address()}, false) // if a fault is in the way, healing tries again
+	// If a fault makes this join fail, the member retries it every HealInterval.
+	host.Join([]string{d.hosts[demoViewer].LocalMember().Address()}, false)
 	return nil
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// The members that have a part in the demo. The seed must run until the end, because the
-// last step prints the cluster as the seed sees it.
+// These are the members with a role in the demo, as indexes into demoNames. The seed must run until
+// the end, because the last step prints the cluster as the seed sees it.
 const (
 	demoSeed    = 0 // alder
 	demoSpeaker = 2 // cedar
@@ -188,7 +188,7 @@ func (d *demo) spawn() (err error) {
 	}); err != nil {
 		return err
 	}
-	const connectIntervals = 3 // a member opens one wire in each interval
+	const connectIntervals = 3 // a member opens one crash-detection connection per probe interval
 	d.idleConnsOpenAt = time.Now().Add(connectIntervals * d.conf.ProbeInterval)
 	d.narrator.say("%s, a child process on %s, is known to all", demoVictim, seed.latest(demoVictim).Address())
 	d.narrator.note("Like every member, it gets idle connections to four others. When a process dies, its kernel ends them.")
@@ -201,7 +201,7 @@ func (d *demo) kill() error {
 	d.narrator.say("%s is killed with SIGKILL", demoVictim)
 	begin := time.Now()
 	d.killChild()
-	// A busy machine may take the time of an ordinary suspicion.
+	// On a busy machine, detection may take the whole suspicion timeout.
 	_, last, err := all(survivors, begin, 3*demoTimeout, "find out", func(m *demoMember) (time.Time, bool) {
 		c := m.latest(demoVictim)
 		return c.at, c.Status == serf.StatusFailed
@@ -223,7 +223,8 @@ func (d *demo) kill() error {
 	return nil
 }
 
-// explain prints the evidence of a witness.
+// explain prints the evidence of a witness: a member that saw its connection to the killed process
+// break.
 func (d *demo) explain(witness string, why memberlist.Explanation, begin time.Time) {
 	d.narrator.note("")
 	d.narrator.note("What Explain(%q) says on %s, with the time since the kill:", why.Node, witness)

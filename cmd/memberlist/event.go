@@ -22,7 +22,7 @@ var eventSubcommand = subcommand{
 	},
 }
 
-// readMessage takes the arguments NAME [PAYLOAD|-].
+// readMessage fills m from the arguments NAME [PAYLOAD|-].
 func (c *client) readMessage(m *agent.Message, args []string) error {
 	payload, err := c.argOrInput(strings.Join(args[1:], ""))
 	m.Topic = args[0]

@@ -15,7 +15,8 @@ var explainSubcommand = subcommand{
 	help: "Shows the evidence that the agent has about a member, and the faults on the map\nthat concern it. A step that was repeated has one line; -json has each of them.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, args []string) error {
-			// This makes the agent collect the map. With -map off it fails, and only the evidence is shown.
+			// Asking for the findings makes the agent collect the latency map. With -map off the
+			// request fails, and the explanation has only the evidence.
 			_, err := c.read("GET /v1/findings?wait="+min(c.timeout/2, 2*time.Second).String(), nil)
 			if _, fatal := backport.AsType[exitError](err); fatal {
 				return err
@@ -37,7 +38,7 @@ var explainSubcommand = subcommand{
 			if e.RTT > 0 {
 				c.say("it answered a probe %s ago; round trip %s, loss %s of %d", age(e.Measured), measured(e.RTT), human.Percent(e.Loss), e.Probes)
 			}
-			if e.Summary == nil { // from an older agent
+			if e.Summary == nil { // an older agent sends no summary
 				e.Summary = e.Evidence
 			}
 			for _, found := range e.Summary {

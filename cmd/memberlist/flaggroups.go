@@ -12,7 +12,7 @@ import (
 // flagGroup is a heading in the help, with the names of its flags, separated by spaces.
 type flagGroup struct{ title, names string }
 
-// agentFlagGroups has each flag of the agent once, the common ones first.
+// agentFlagGroups lists each of the agent's flags once for the help, the common ones first.
 var agentFlagGroups = []flagGroup{
 	{"Common flags", "name bind advertise join label key-file tag http config print-config"},
 	{"Joining and leaving", "iface join-once start-join retry-interval retry-max plain meta leave-timeout leave-on-terminate skip-leave-on-interrupt"},

@@ -46,7 +46,9 @@ on that member. If two keys have a certificate for one name, the one that expire
 			} else if *keyFile == "" {
 				return usagef("-private-key is missing")
 			}
-			if _, err := os.Stat(*keyFile); err != nil { // a mistyped path must not make a second authority
+			// Check that the file exists, or privateKey would create a second authority at a
+			// mistyped path.
+			if _, err := os.Stat(*keyFile); err != nil {
 				return fmt.Errorf(`%w; "memberlist identity FILE" makes the key of a new authority`, err)
 			}
 			authority, err := c.privateKey(*keyFile)
@@ -62,7 +64,8 @@ on that member. If two keys have a certificate for one name, the one that expire
 	},
 }
 
-// privateKey reads or makes a key file, and warns if all users may read it.
+// privateKey reads a key file, or creates it if it is missing. It warns if all users can read the
+// file.
 func (c *client) privateKey(path string) (*memberlist.Identity, error) {
 	id, err := memberlist.IdentityFile(path)
 	if err == nil && keyfile.OpenToAll(path) {

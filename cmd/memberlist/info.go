@@ -70,7 +70,7 @@ func runInfo(c *client, _ []string) error {
 }
 
 func namesInState(members []status.Member, state string) []string {
-	names := []string{} // not null in JSON
+	names := []string{} // so that JSON has [] and not null
 	for _, m := range members {
 		if m.State == state {
 			names = append(names, m.Name)
@@ -84,7 +84,7 @@ func namesRow(state string, names []string) []string {
 }
 
 func agentRows(node status.Info, own agent.Info) [][]string {
-	events, _ := strconv.Atoi(own.Serf["event_queue"]) // a plain agent has no such numbers
+	events, _ := strconv.Atoi(own.Serf["event_queue"]) // 0 for an agent with -plain
 	undelivered, _ := strconv.Atoi(own.Serf["event_backlog"])
 	return [][]string{
 		{"agent", own.Version + ", " + uptimeAndMap(node)},
@@ -111,12 +111,12 @@ func healthRow(node status.Info) []string {
 	return []string{"health", fmt.Sprintf("%d (0 is good), %s", node.Health, isOrNot(node.Doubtful, "degraded"))}
 }
 
-// printRemedies prints the remedies and the warnings.
+// printRemedies prints the remedy for each problem of the node, and then the warnings.
 func (c *client) printRemedies(node status.InfoWithProblems, own agent.Info) {
 	for _, p := range node.Problems {
 		c.say("remedy for %s: %s", p.Code, p.Remedy)
 	}
-	older := node.Problems == nil // the agent's release has no such list
+	older := node.Problems == nil // an older agent sends no list of problems
 	if older && slices.ContainsFunc(own.Config, func(s agent.Setting) bool { return s.Name == "plaintext" && s.Value != "refuse" }) {
 		c.say(`warning: a stranger can join, because this agent accepts plaintext; "memberlist keys" names the next step`)
 	}
@@ -131,7 +131,8 @@ func (c *client) printRemedies(node status.InfoWithProblems, own agent.Info) {
 	}
 }
 
-// agreement says which other members have answered with the same member list as the agent.
+// agreement returns a text that says whether the other members have the same member list as the
+// agent, and names those that differ.
 func agreement(node status.Info, s status.Settings) string {
 	own, same := node.ViewHash, 0
 	var differing []string
@@ -159,7 +160,8 @@ func isOrNot(is bool, what string) string {
 	return "not " + what
 }
 
-// printDifferences names the members that lack the most common value of a setting.
+// printDifferences prints the members whose value of a setting is not the most common one. members
+// has their names by value.
 func (c *client) printDifferences(setting string, members map[string][]string) {
 	values := slices.SortedFunc(maps.Keys(members), func(a, b string) int { return cmp.Or(len(members[b])-len(members[a]), cmp.Compare(a, b)) })
 	for i := 1; i < len(values); i++ {

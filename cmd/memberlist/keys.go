@@ -21,7 +21,9 @@ import (
 
 var keysSubcommand = subcommand{
 	name: "keys", summary: "list or rotate the encryption keys of all members", args: "[list | install KEY | use KEY | remove KEY]",
-	most: math.MaxInt, timeout: 2 * time.Minute, // the general error about too many arguments would print a key
+	// The action counts the arguments itself, because the general error for too many would print a
+	// key.
+	most: math.MaxInt, timeout: 2 * time.Minute,
 	help: `Pings all members under each key, and prints who has which and the next safe step.
 It prints ids, never keys. To rotate a key: install the new one, use it, and remove
 the old one; an agent with -plain only lists.
@@ -57,8 +59,8 @@ silent or has refused.`,
 	},
 }
 
-// adviseKeyFile adds to the refusal of an argument how to give a file. It repeats the argument only if that is a file,
-// because it may be a key with a typing mistake.
+// adviseKeyFile extends the error for a refused KEY argument with advice on how to read the key
+// from a file. It quotes the argument only if that names a file, because it may be a mistyped key.
 func adviseKeyFile(refusal error, action, arg string) error {
 	if arg == "-" || !slices.Contains([]string{"install", "use", "remove"}, action) {
 		return refusal

@@ -34,10 +34,11 @@ import (
 type streams struct {
 	in        io.Reader
 	out, err  io.Writer
-	transport http.RoundTripper // to the agent; nil: the network
+	transport http.RoundTripper // for requests to the agent; nil means the real network
 }
 
-// subcommands is a function because help and completion list the verbs.
+// subcommands is a function because help and completion use it, which would make a variable's
+// initialization cyclic.
 func subcommands() []subcommand {
 	return []subcommand{
 		demoSubcommand, agentSubcommand, membersSubcommand, rttSubcommand, mapSubcommand, explainSubcommand, watchSubcommand, infoSubcommand, viewSubcommand,
@@ -56,7 +57,8 @@ func main() {
 	os.Exit(run(os.Args[1:], std))
 }
 
-// isSerf reports whether the path by which the command was called ends in Serf's name. Windows ignores the case of names.
+// isSerf reports whether the command was invoked under the name serf. It ignores case, as Windows
+// does in file names.
 func isSerf(path string) bool {
 	return strings.TrimSuffix(strings.ToLower(filepath.Base(path)), ".exe") == "serf"
 }
@@ -72,7 +74,7 @@ func run(args []string, std streams) int {
 		return report("", err, std)
 	}
 	out := &checkedWriter{Writer: std.out}
-	if v.name != "agent" { // a member does not depend on its output
+	if v.name != "agent" { // an agent must not fail because its output cannot be written
 		std.out = out
 	}
 	err = v.run(args[1:], std)
@@ -83,7 +85,8 @@ var subcommandAliases = map[string]string{
 	"-h": "help", "-help": "help", "--help": "help", "-version": "version", "--version": "version", "force-leave": "forget",
 }
 
-// subcommandsMeant has words of other tools, for which the nearest spelling would be a wrong hint.
+// subcommandsMeant maps other tools' subcommands to ours, where the nearest spelling would be a
+// wrong hint.
 var subcommandsMeant = map[string]string{"status": "info", "list": "members", "ping": "rtt", "monitor": "watch", "start": "agent", "stop": "leave"}
 
 func findSubcommand(name string) (subcommand, error) {

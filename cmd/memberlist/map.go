@@ -15,10 +15,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// maxColumns is how many places a map can have as text.
+// maxColumns is the largest number of columns (groups or members) of a map that is printed as text.
 const maxColumns = 48
 
-// fittingMembers is how many members get rows without -by, if their groups say little.
+// Up to fittingMembers members get a row each by default, if they have no tags or share one group.
 const fittingMembers = 16
 
 var mapSubcommand = subcommand{
@@ -63,7 +63,9 @@ Up to 16 members without tags, or in one group, get a row each, unless -by, -ope
 				if err != nil {
 					return err
 				}
-				if err := m.checkOpen(open); err != nil && every == 0 { // with -every, groups may come and go
+				// With -every, a missing group is no error, because groups may appear and
+				// disappear.
+				if err := m.checkOpen(open); err != nil && every == 0 {
 					return err
 				}
 				if every > 0 && !c.json && isTerminal(c.out) {

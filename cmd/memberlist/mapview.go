@@ -18,10 +18,10 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// mapView turns a map into words, for the terminal and for the picture.
+// mapView formats a latency map, for the terminal and for the PNG picture.
 type mapView status.Map
 
-// mapMarks stand behind the value in a cell.
+// mapMarks are the signs that may follow the value in a cell, with their text for the legend.
 var mapMarks = []struct {
 	bit           byte
 	sign, meaning string
@@ -40,17 +40,17 @@ func (m *mapView) labels() (labels []string) {
 	return labels
 }
 
-// The sizes of the map as text and as a picture, in characters.
+// These widths lay out the map as text and as a picture. They are in characters.
 const (
 	lineWidth    = 80
 	cellWidth    = len("0.20ms? ") + 1
-	longHeading  = 12 // a longer name may give way to a number
+	longHeading  = 12 // with a longer name, the columns may be headed by numbers
 	leastLabel   = 20
 	pictureLabel = 24
 )
 
-// table returns the map as rows of text. Where long names would make it too wide, the rows get numbers and shorter
-// names, and the columns only these numbers.
+// table returns the map as rows of text. If long names would make it too wide, each row gets a
+// number and a shortened name, and the columns are headed by these numbers.
 func (m *mapView) table() [][]string {
 	n := len(m.Places)
 	labels := m.labels()
@@ -79,7 +79,8 @@ func (m *mapView) table() [][]string {
 	return rows
 }
 
-// partlyFailed counts the failed members of a group that still answers, because its cells do not show them.
+// partlyFailed returns a text such as "(2 of 6 failed)" for a partly failed group, because its
+// cells do not show that.
 func (m *mapView) partlyFailed(place int) string {
 	if place >= min(len(m.Failed), len(m.Members)) || m.Failed[place] == 0 || m.Failed[place] == m.Members[place] {
 		return ""
@@ -124,7 +125,7 @@ func (m *mapView) text(cell int) (text string) {
 	return cmp.Or(text, noValue)
 }
 
-// legend explains the signs that occur.
+// legend explains the signs that occur in this map.
 func (m *mapView) legend() string {
 	var cells strings.Builder
 	for i := range m.Values {
@@ -155,7 +156,8 @@ func (m *mapView) title() string {
 	return fmt.Sprintf("%s in the %s until %s, %s", strings.Replace(m.Show, "p", "P", 1), human.Duration(m.Until.Sub(m.From)), m.Until.Format(time.TimeOnly), probes)
 }
 
-// summary returns the findings, and how much of the probe logs was read.
+// summary returns the lines that accompany the map: the faults found, and how many of the members'
+// probe logs were read.
 func (m *mapView) summary() (lines []string) {
 	for _, f := range m.Findings {
 		lines = append(lines, findingLine(f))
@@ -177,7 +179,7 @@ func (m *mapView) summary() (lines []string) {
 	return lines
 }
 
-// historyLine says how much history "no fault found" rests on.
+// historyLine says how much probe history the result "no fault found" is based on.
 func (m *mapView) historyLine() string {
 	history := m.History
 	if history > time.Minute {
@@ -190,7 +192,8 @@ func (m *mapView) historyLine() string {
 	return line
 }
 
-// picture has a scale that spans at least a factor of four, or 4 % loss, so that noise does not look like a fault.
+// picture returns the map as a heat map. Its colour scale spans at least a factor of four in
+// round-trip time, or 4 % loss, so that noise does not look like a fault.
 func (m *mapView) picture() *heatmap.Picture {
 	low, high := byte(0), byte(48)
 	var codes []byte

@@ -19,7 +19,8 @@ import (
 
 var memberStates = []string{"alive", "suspect", "failed", "left"}
 
-// memberOrders put the worst or newest member first. The agent has sorted by name.
+// memberOrders implements -sort, with the worst or newest member first. The agent already sorts by
+// name.
 var memberOrders = map[string]func(a, b status.Member) int{
 	"name":  func(a, b status.Member) int { return 0 },
 	"rtt":   func(a, b status.Member) int { return cmp.Compare(b.RTT, a.RTT) },
@@ -72,7 +73,7 @@ var membersSubcommand = subcommand{
 	},
 }
 
-// asArgument is human.Name for a name that may become a word of a command line, where it must not be a flag.
+// asArgument quotes a member name so that it is one command-line word and cannot look like a flag.
 func asArgument(name string) string {
 	if strings.HasPrefix(name, "-") {
 		name = strconv.Quote(name)

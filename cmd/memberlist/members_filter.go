@@ -14,11 +14,11 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// memberFilter has the flags that choose members. A member must pass all of them.
+// memberFilter holds the flags that filter the member list. A member must match all of them.
 type memberFilter struct {
 	tags         agent.Tags
 	state        string
-	name, status *regexp.Regexp // nil: any
+	name, status *regexp.Regexp // nil matches every member
 }
 
 func (f *memberFilter) addFlags(fs *flag.FlagSet) {
@@ -37,7 +37,7 @@ func (f *memberFilter) addFlags(fs *flag.FlagSet) {
 	fs.Func("status", "only members whose whole state matches this `regexp`; as in Serf, a suspect is also alive", pattern(&f.status))
 }
 
-// serfStatus is the state of m in Serf's words, which have none for a suspect.
+// serfStatus returns the state of m as Serf names it. Serf reports a suspect as alive.
 func serfStatus(m status.Member) string {
 	if m.State == "suspect" {
 		return "alive"
@@ -45,16 +45,19 @@ func serfStatus(m status.Member) string {
 	return m.State
 }
 
-// apply returns the members that pass. It may overwrite all.
+// apply returns the members that match the filter. It may overwrite the slice all.
 func (f *memberFilter) apply(all []status.Member, warnings io.Writer) []status.Member {
-	patterns := map[string]*regexp.Regexp{} // of the tags whose value no member has
+	// A -tag value that no member has literally is a regular expression. These are stored by key.
+	patterns := map[string]*regexp.Regexp{}
 	for key, value := range f.tags {
 		if slices.ContainsFunc(all, func(m status.Member) bool { return m.Tags[key] == value }) {
 			continue
 		}
 		var err error
 		patterns[key], err = serfrpc.Whole(value)
-		if err != nil { // no error, because a member may have the value c++ tomorrow
+		// This is only a warning, because a value such as c++ is a valid tag that a member may get
+		// later.
+		if err != nil {
 			fmt.Fprintln(warnings, human.Text(fmt.Sprintf("memberlist members: no member has the tag %s=%s, and the value is no regular expression (%v)", key, value, err)))
 		}
 	}

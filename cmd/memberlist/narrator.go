@@ -31,7 +31,7 @@ func (n *narrator) say(format string, args ...any) {
 // note writes a paragraph without a time, below the text of the last say.
 func (n *narrator) note(format string, args ...any) { n.paragraph("", fmt.Sprintf(format, args...)) }
 
-// tie is printed as a space. A line is never broken there.
+// tie is a non-breaking space: it is printed as a space, but wrap never breaks a line there.
 const tie = "~"
 
 // item writes an entry of a list below the text of the last say.

@@ -26,7 +26,8 @@ after -timeout. The exit status is 4 if an answer is missing or nobody was asked
 				return err
 			}
 			m.Timeout = c.timeout
-			ctx, cancel := context.WithTimeout(context.Background(), c.timeout+5*time.Second) // the agent ends the query sooner
+			// This deadline is only a fallback: the agent ends the query after m.Timeout.
+			ctx, cancel := context.WithTimeout(context.Background(), c.timeout+5*time.Second)
 			defer cancel()
 			answers, outcome := 0, error(nil)
 			err := follow(ctx, c, "POST /v1/agent/query", m, m.Timeout, func(l agent.Line) bool {
@@ -48,7 +49,7 @@ after -timeout. The exit status is 4 if an answer is missing or nobody was asked
 	},
 }
 
-// printAnswer puts the member's name before each line of its answer.
+// printAnswer prints the query's result, or an answer with the member's name before each line.
 func (c *client) printAnswer(l agent.Line) {
 	switch {
 	case l.Event.Event == "result":

@@ -18,7 +18,8 @@ import (
 
 var rttSubcommand = subcommand{
 	name: "rtt", summary: "measure the round-trip time between any two members", args: "[[FROM] TO]", most: 2,
-	timeout: 15 * time.Second, // lost pings take up to four times ProbeTimeout, which is 3 s in the profile wan
+	// Lost pings take up to four times ProbeTimeout, which is 3 s in the WAN profile.
+	timeout: 15 * time.Second,
 	help: `Asks FROM to ping TO now, and shows what their own probes have measured before.
 FROM is the agent unless it is given. The exit status is 4 if no ping is answered.
 Without members it shows the agent's best and worst round trips.`,
@@ -53,7 +54,8 @@ Without members it shows the agent's best and worst round trips.`,
 	},
 }
 
-// measure adds up rounds of pings. It stops if the first round gets no answer.
+// measure runs several rounds of pings between two members, and combines their results. It stops if
+// the first round gets no answer.
 func (c *client) measure(ends string, rounds int) (status.Path, error) {
 	sum, err := call[status.Path](c, "GET /v1/between?"+ends, nil)
 	for ; err == nil && sum.Answered > 0 && rounds > 1; rounds-- {

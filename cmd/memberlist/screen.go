@@ -16,10 +16,11 @@ const (
 	clockTime = "15:04:05.000"
 
 	clearScreen = "\x1b[H\x1b[2J"
-	clearLine   = "\x1b[A\x1b[2K" // the one above the cursor
+	clearLine   = "\x1b[A\x1b[2K" // erases the line above the cursor
 )
 
-// checkedWriter keeps the first error, so that a full disk does not look like a short answer.
+// checkedWriter remembers the first write error, so that the command fails when a full disk has cut
+// its output short.
 type checkedWriter struct {
 	io.Writer
 	err error
@@ -31,7 +32,7 @@ func (w *checkedWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// isTerminal reports whether the output can be repainted.
+// isTerminal reports whether w is a terminal on which lines can be redrawn.
 func isTerminal(w io.Writer) bool {
 	if checked, ok := w.(*checkedWriter); ok {
 		w = checked.Writer
@@ -50,7 +51,8 @@ func measured(rtt time.Duration) string {
 
 func age(t time.Time) string { return human.Duration(time.Since(t)) }
 
-// findingLine describes a finding. Loss or a slowdown may be older than the map that has noticed it.
+// findingLine describes a finding. For loss or a slowdown it says "noticed at", because the fault
+// may have begun before Since.
 func findingLine(f linkmap.Finding) string {
 	when := "noticed at"
 	if f.Symptom == linkmap.Down {

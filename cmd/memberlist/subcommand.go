@@ -13,23 +13,25 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// subcommand is a subcommand.
+// subcommand describes one subcommand: its help, its arguments and its flags.
 type subcommand struct {
 	name, summary string
 	args, help    string        // for "memberlist help"
-	least, most   int           // number of arguments
-	extraArgHint  string        // follows the error for an unexpected argument
-	timeout       time.Duration // the default of -timeout; 0 if the verb asks no agent
-	noJSON        bool          // the verb has no -json, or adds its own
+	least, most   int           // limits for the number of arguments
+	extraArgHint  string        // appended to the error for an unexpected argument
+	timeout       time.Duration // the default of -timeout; 0 if no agent is contacted
+	noJSON        bool          // omit the shared -json flag; define may add its own
 	groups        []flagGroup   // the order of the flags in the help; nil: by name
 
-	// define adds the verb's own flags, and returns the function that reads them.
+	// define adds the subcommand's own flags to fs, and returns the function that runs the
+	// subcommand once they are parsed.
 	define func(fs *flag.FlagSet) action
 }
 
 type action func(c *client, args []string) error
 
-// defaultTimeout is for verbs that the agent answers without waiting for other members.
+// defaultTimeout is the -timeout of subcommands that the agent answers without waiting for other
+// members.
 const defaultTimeout = 5 * time.Second
 
 func (v subcommand) flags(c *client) (*flag.FlagSet, action) {
@@ -37,7 +39,8 @@ func (v subcommand) flags(c *client) (*flag.FlagSet, action) {
 	if v.timeout > 0 {
 		fs.Func("agent", "`name`, socket or URL of the agent (default: $MEMBERLIST_AGENT, or the only one here);\nthe token for a URL is $MEMBERLIST_TOKEN", func(text string) error {
 			c.agent = text
-			if text == "" { // a variable that a script has failed to set must not choose another agent
+			// Refuse "", or -agent "$UNSET" in a script would silently select the default agent.
+			if text == "" {
 				return errors.New("must not be empty")
 			}
 			return nil
@@ -78,7 +81,7 @@ func (v subcommand) usage(w io.Writer) {
 	fmt.Fprintf(w, "Usage: memberlist %s\n\n%s\n%s", line, v.help, flags)
 }
 
-// printedJSON prints value and reports true if -json is given.
+// printedJSON prints value as JSON if -json is given, and reports whether it did.
 func (c *client) printedJSON(value any) bool {
 	if c.json {
 		display.JSON(c.out, value)
@@ -86,7 +89,8 @@ func (c *client) printedJSON(value any) bool {
 	return c.json
 }
 
-// say prints a line. Its arguments may come from the network.
+// say prints a line. It escapes control characters, because the arguments may come from the
+// network.
 func (c *client) say(format string, args ...any) {
 	fmt.Fprintln(c.out, human.Text(fmt.Sprintf(format, args...)))
 }
@@ -98,8 +102,8 @@ func (c *client) printValue(field, text string) {
 	}
 }
 
-// argOrInput returns arg, or standard input if arg is "-". The limit is far above what the agent accepts, so a
-// text that was cut is always refused.
+// argOrInput returns arg, or standard input if arg is "-". It reads at most 10,000 bytes. That is
+// far more than the agent accepts, so the agent always refuses a truncated input.
 func (c *client) argOrInput(arg string) ([]byte, error) {
 	if arg != "-" {
 		return []byte(arg), nil

@@ -17,7 +17,7 @@ import (
 
 var viewSubcommand = subcommand{
 	name: "view", summary: "show the agreed view, leader and voters of a program's group", args: "[owner KEY | found]",
-	most: 2, timeout: 30 * time.Second, // found waits for other members
+	most: 2, timeout: 30 * time.Second, // "view found" waits for other members
 	help: `Shows what a member knows about its group of the module view. An agent runs no group,
 so -agent must be the URL of a program that sets status.Options.View.
 
@@ -40,7 +40,8 @@ for found if nothing was bootstrapped.`,
 			case len(args) > 0:
 				return usagef("give no argument, or owner with one KEY, or found")
 			}
-			if err := c.connect(); err != nil { // the usual advice, to start an agent, would not help
+			// Replace connect's error, because its advice to start an agent would not help here.
+			if err := c.connect(); err != nil {
 				return exitError{exitNoAgent, "an agent runs no group; give -agent the URL of a program that sets status.Options.View, such as http://127.0.0.1:8080/memberlist/"}
 			}
 			return show()
@@ -140,7 +141,7 @@ func (c *client) printChanges(s viewstatus.Status) {
 	}
 }
 
-// missingVoters returns the names of the voters out of reach, ready to be printed.
+// missingVoters returns the names of the unreachable voters, quoted for printing.
 func missingVoters(s viewstatus.Status) (names []string) {
 	for _, v := range s.Voters {
 		if !v.InReach {
@@ -175,7 +176,7 @@ func (c *client) foundEpoch(yes bool) error {
 	} else if s.LeaseLeft > 0 {
 		return exitError{exitNo, human.Name(s.Name) + " has a lease, so its group works and needs no new epoch"}
 	}
-	if !c.json { // all names, because the operator must check each
+	if !c.json { // print every name, because the operator must check that each voter is down
 		c.say("missing voters: %s", cmp.Or(strings.Join(missingVoters(s), ", "), "none that this member knows"))
 	}
 	if !yes {

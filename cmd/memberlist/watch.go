@@ -49,7 +49,7 @@ no member fail. With -for, the exit status is 4 if the member is down at the end
 	},
 }
 
-// forFlag adds -for. The returned function makes a context that ends after that time.
+// forFlag adds the flag -for. The returned function makes a context that ends after that time.
 func forFlag(fs *flag.FlagSet) func() (context.Context, context.CancelFunc) {
 	var limit time.Duration
 	option.Time(fs, &limit, "for", 0, 0, option.Ever, "stop after this `time` (default: with Ctrl-C)")
@@ -69,10 +69,10 @@ func (c *client) watchEvents(ctx context.Context, level string, past bool) error
 	if level != "off" {
 		requests = append(requests, "POST /v1/agent/log?level="+level)
 	}
-	if err := c.connect(); err != nil { // before the goroutines share c
+	if err := c.connect(); err != nil { // before the goroutines below share c
 		return err
 	}
-	var mu sync.Mutex // of the output
+	var mu sync.Mutex // guards the output
 	show := func(l agent.Line) bool {
 		mu.Lock()
 		defer mu.Unlock()
@@ -92,8 +92,8 @@ func (c *client) watchEvents(ctx context.Context, level string, past bool) error
 	return <-ended
 }
 
-// watchMember prints a lasting line for each change, and while phi grows. On a terminal the other lines
-// overwrite each other. A pipe gets one of them a second.
+// watchMember prints continuous pings of one member. It keeps each line that shows a state change
+// or a rising phi. Other lines overwrite each other on a terminal; a pipe gets one a second.
 func (c *client) watchMember(ctx context.Context, params url.Values) error {
 	var shown time.Time
 	repaints := isTerminal(c.out)

@@ -12,7 +12,8 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/whatif"
 )
 
-// clusterFlags adds the flags that describe the imagined cluster of advise and simulate. After parsing, cluster returns it.
+// clusterFlags adds the flags that describe the hypothetical cluster of advise and simulate. After
+// the flags are parsed, the returned function gives that cluster.
 func clusterFlags(fs *flag.FlagSet, mostMembers int) (cluster func() (whatif.Cluster, error)) {
 	var c whatif.Cluster
 	option.Number(fs, &c.Members, "n", 100, 2, mostMembers, "`number` of members")

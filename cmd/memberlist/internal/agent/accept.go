@@ -12,8 +12,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// backoffListener waits while the process has no file descriptors, because servers would log each attempt.
-// Only one goroutine may call Accept.
+// backoffListener retries Accept with backoff while the process is out of file descriptors. It does
+// not return that error, because the servers would log every attempt. Only one goroutine may call
+// Accept.
 type backoffListener struct {
 	net.Listener
 	ctx    context.Context

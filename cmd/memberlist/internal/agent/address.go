@@ -40,7 +40,9 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 			return fmt.Errorf("-advertise %q: %w", o.advertise, err)
 		}
 		if c.AdvertiseAddr == "" || net.ParseIP(c.AdvertiseAddr).IsUnspecified() {
-			if !o.serf.invokedAsSerf { // Serf's help gives 0.0.0.0 as the default
+			// Accept this address when invoked as serf, because Serf's help gives 0.0.0.0 as the
+			// default.
+			if !o.serf.invokedAsSerf {
 				return fmt.Errorf("-advertise %q: must have the IP address at which others reach this member", o.advertise)
 			}
 			c.AdvertiseAddr, c.AdvertisePort = "", c.BindPort
@@ -49,8 +51,8 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 	return nil
 }
 
-// checkAdvertised refuses the library's fallback to loopback. An agent that starts before its host has an
-// address must fail, so that it is started again.
+// checkAdvertised refuses the library's fallback of advertising loopback. An agent that starts
+// before its host has an address must fail, so that it is restarted.
 func checkAdvertised(c *memberlist.Config, advertised net.IP) error {
 	libraryChooses := c.Transport == nil && c.AdvertiseAddr == "" && net.ParseIP(c.BindAddr).IsUnspecified()
 	if libraryChooses && advertised.IsLoopback() {
@@ -59,8 +61,8 @@ func checkAdvertised(c *memberlist.Config, advertised net.IP) error {
 	return nil
 }
 
-// splitAddress parses host, host:port, [ip]:port or :port, and returns an IP address. host and port are the defaults for
-// a missing part.
+// splitAddress parses host, host:port, [ip]:port or :port, and returns an IP address. host and port
+// are the defaults for a missing part.
 func splitAddress(text, host string, port int) (string, int, error) {
 	h, p, err := net.SplitHostPort(text)
 	if err != nil { // there is no port
@@ -81,10 +83,11 @@ func splitAddress(text, host string, port int) (string, int, error) {
 	return host, int(n), nil
 }
 
-// hostName needs a letter in the last label, so that a mistyped IP address is not looked up.
+// hostName matches a DNS name. It requires a letter in the last label, so that a mistyped IP
+// address is not looked up.
 var hostName = regexp.MustCompile(`^([\w-]+\.)*[\w-]*[a-zA-Z][\w-]*\.?$`)
 
-// lookUp returns an IP address, or the first address of a host name. It prefers IPv4.
+// lookUp parses host as an IP address, or else resolves it as a host name. It prefers IPv4.
 func lookUp(host string) (netip.Addr, error) {
 	if ip, err := resolve.ParseIP(host); err == nil {
 		return ip, nil
@@ -100,12 +103,13 @@ func lookUp(host string) (netip.Addr, error) {
 	return preferred(ips), nil
 }
 
-// preferred returns the first IPv4 address, or else the first of all.
+// preferred returns the first IPv4 address in ips, or the first address if none is IPv4.
 func preferred(ips []netip.Addr) netip.Addr {
 	return slices.MinFunc(ips, func(a, b netip.Addr) int { return cmp.Compare(a.Unmap().BitLen(), b.Unmap().BitLen()) }).Unmap()
 }
 
-// addressOn returns bind if an interface has that address. For 0.0.0.0 it returns one that is not link-local.
+// addressOn returns bind if the named interface has that address. For 0.0.0.0 it returns an address
+// of the interface that is not link-local.
 func addressOn(name, bind string) (string, error) {
 	iface, err := net.InterfaceByName(name)
 	if err != nil {

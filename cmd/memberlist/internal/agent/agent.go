@@ -1,29 +1,34 @@
-// Package agent runs one member as a service, with a status.Server that the other verbs talk to.
+// Package agent runs one member as a service, with a status.Server that the other subcommands talk
+// to.
 //
-//	options.go, check.go    the settings; their limits
-//	layers.go               flags over environment over files
-//	slips.go, blanks.go     mistakes that would switch a protection off
-//	rehearse*.go            what -print-config tries in place of a start
-//	agent.go, reload.go     start, signals and the end; SIGHUP
-//	member.go, join.go      the member, and where each serf.Event passes; -join
+// An agent normally uses package serf. A plain agent (-plain) uses only memberlist, and has no
+// tags, events or queries. When the command is invoked as serf, the agent has the flags, defaults
+// and output of Serf's agent.
+//
+//	options.go, check.go    the settings; their validation
+//	layers.go               flags override variables, which override files
+//	slips.go, blanks.go     catching mistakes that would switch a protection off
+//	dryrun*.go              the dry run of -print-config
+//	agent.go, reload.go     start, signals and shutdown; SIGHUP
+//	member.go, join.go      creating the member and handling its events; -join
 //	seeds.go                -join after a reload
-//	follow.go, chat.go      becoming plain in order to join; typed messages
+//	follow.go, chat.go      restarting as a plain agent to join; typed messages
 //	events.go, log.go       standard output; standard error
-//	spool.go, stdin.go      neither output can delay the member; -stdin
-//	socket.go, http.go      where the agent listens
-//	hostlimit.go            one host cannot take all connections
-//	api.go, info.go         its own HTTP paths; its load and profiles
+//	spool.go, stdin.go      output that never blocks the member; -stdin
+//	socket.go, http.go      the control socket; -http
+//	hostlimit.go            the limit on connections from one host
+//	api.go, info.go         the agent's own HTTP paths; its load and profiles
 //	message.go, tags.go     user events and queries; tags
 //	keys.go, rotation.go    reading keys; changing them on all members
-//	nextstep.go             what the verb keys advises
-//	health.go, consul.go    systemd and Kubernetes; the members in Consul's shape
+//	nextstep.go             the advice of the subcommand keys
+//	health.go, consul.go    systemd and Kubernetes; the members in Consul's format
 //	handlers.go, rpc.go     scripts and webhooks; Serf's RPC
-//	serfflags.go            Serf's names and defaults, as a translation
-//	serfoptions.go          the settings that only Serf's agent had
-//	console.go, address.go  the output under the name serf; -bind and -iface
+//	serfflags.go            translating Serf's flag names and defaults
+//	serfoptions.go          the settings that come from Serf's agent
+//	console.go, address.go  the output when invoked as serf; -bind and -iface
 //	telemetry.go            syslog, statsd and statsite
 //	tagstore.go             changing tags, and -tags-file
-//	timing.go, identity.go  the flags that advise and simulate have too; -identity
+//	timing.go, identity.go  the flags shared with advise and simulate; -identity
 package agent
 
 import (
@@ -60,8 +65,8 @@ type Process struct {
 
 // Agent is a running member.
 type Agent struct {
-	o       *Options // as at the start
-	process Process  // writes to its Out and Err never wait
+	o       *Options // the settings at the start
+	process Process  // Out and Err are spools, so writes never block
 	started time.Time
 	log     *slog.Logger
 	console console
@@ -70,44 +75,47 @@ type Agent struct {
 	list   *memberlist.Memberlist
 	node   *serf.Serf // nil with -plain
 	server *status.Server
-	socket string // its path; empty if there is none
-	token  string // empty without -http
+	socket string // path of the control socket; empty if there is none
+	token  string // the HTTP token; empty without -http
 
 	delegate *plainDelegate // nil without -plain
 	input    *input         // nil without -stdin
 
-	// These are for startPlain.
-	plainCluster chan struct{}      // closed when the agent is to become plain
-	rawProcess   Process            // as Start got it
-	unusedConfig *memberlist.Config // as before package serf has written into it
+	// These let startPlain restart the agent without package serf.
+	plainCluster chan struct{}      // closed when the agent must restart as a plain one
+	rawProcess   Process            // as passed to Start, without the spools
+	unusedConfig *memberlist.Config // a copy from before package serf modified it
 
 	handlers *hooks.Runner
 	rpc      *serfrpc.Server
 
-	current        atomic.Pointer[Options] // as at the last SIGHUP
+	current        atomic.Pointer[Options] // the settings after the last reload
 	reloads        reloads
-	lastQuery      atomic.Pointer[serf.Query] // the one that a typed answer is for
-	earlierTraffic atomic.Pointer[traffic]    // see trafficLoop
+	lastQuery      atomic.Pointer[serf.Query] // the query that a typed answer replies to
+	earlierTraffic atomic.Pointer[traffic]    // the byte counters of 30 to 60 s ago
 	seal           atomic.Uint32              // the memberlist.SealPolicy in force
-	ready          atomic.Bool                // the cluster has had -expect members
+	ready          atomic.Bool                // the cluster has once had -expect members
 	leaving        atomic.Bool
 	tags           tagStore
 
-	joined     chan struct{}     // closed after the first attempt to join
-	joinFailed chan error        // with -join-once, -start-join or -retry-max; has room for two of them
-	leaveAsked chan chan<- error // a client waits there for the end of the leave
+	joined chan struct{} // closed after the first attempt to join
+	// joinFailed gets the error that ends the agent under -join-once, -start-join or -retry-max. It
+	// has room for two errors.
+	joinFailed chan error
+	leaveAsked chan chan<- error // a client sends a channel for the leave's result
 	left       chan struct{}     // closed when this member's own leave is printed
 
 	ctx     context.Context // ends when the agent stops
 	cancel  context.CancelFunc
 	loops   sync.WaitGroup // goroutines that end with ctx
-	closers []func()       // see onClose
+	closers []func()       // added by onClose, run in reverse order
 }
 
-// Start starts the member and its listeners. Unless it fails, Wait must follow.
+// Start starts the member and its listeners. If it succeeds, the caller must call Wait.
 func Start(o *Options, p Process) (*Agent, error) { return startAgent(o, p, nil) }
 
-// startAgent is Start. in is not nil if standard input is being read already.
+// startAgent implements Start. in is not nil after a restart as a plain agent, if standard input is
+// already being read.
 func startAgent(o *Options, p Process, in *input) (*Agent, error) {
 	a := &Agent{
 		rawProcess: p, input: in, plainCluster: make(chan struct{}),
@@ -123,7 +131,7 @@ func startAgent(o *Options, p Process, in *input) (*Agent, error) {
 	err := a.openLog()
 	a.onClose(a.loops.Wait)
 	if err == nil {
-		a.onClose(a.console.flow) // the log of a start that has failed
+		a.onClose(a.console.flow) // prints the buffered log if the start fails
 		err = a.start()
 	}
 	if err != nil {
@@ -134,7 +142,8 @@ func startAgent(o *Options, p Process, in *input) (*Agent, error) {
 }
 
 func (a *Agent) start() error {
-	// The listeners are opened before the member starts, so that the cluster sees no failure if a port is taken.
+	// The listeners are opened before the member starts, so that the cluster sees no failure if a
+	// port is taken.
 	web, err := a.listenHTTP()
 	if err != nil {
 		return err
@@ -193,10 +202,11 @@ func (a *Agent) start() error {
 	return nil
 }
 
-// Handler returns what the agent serves on its socket.
+// Handler returns the HTTP handler of the agent's control socket, which asks for no token.
 func (a *Agent) Handler() http.Handler { return a.server.Unguarded() }
 
-// onClose adds a function that runs at the agent's end, after ctx has ended. The last one added runs first.
+// onClose adds a function that runs at the agent's end, after ctx has ended. The last one added
+// runs first.
 func (a *Agent) onClose(f func()) { a.closers = append(a.closers, f) }
 
 func (a *Agent) close() {
@@ -224,7 +234,7 @@ func (a *Agent) Wait() error {
 
 func (a *Agent) run() error {
 	defer a.close()
-	var nameTaken <-chan struct{} // nothing else makes the node shut itself down
+	var nameTaken <-chan struct{} // the node shuts itself down only after a name conflict
 	if a.node != nil {
 		nameTaken = a.node.ShutdownCh()
 	}
@@ -234,7 +244,8 @@ func (a *Agent) run() error {
 		if r.err != nil {
 			a.log.Error("reloading has failed", "err", r.err)
 			a.reloads.failure.Store(backport.New(r.err.Error()))
-			layer.Of(a.list).Problems.Raise("reload", problem.Reload, "the last reload has failed, and the log says why", 0) // the error may quote a secret
+			// The problem's text leaves the error out, because the error may quote a secret.
+			layer.Of(a.list).Problems.Raise("reload", problem.Reload, "the last reload has failed, and the log says why", 0)
 		} else {
 			a.reloads.failure.Store(nil)
 			layer.Of(a.list).Problems.Clear("reload")
@@ -251,7 +262,7 @@ func (a *Agent) run() error {
 			return fmt.Errorf("cannot join: %w", err)
 		case <-nameTaken:
 			if a.o.serf.invokedAsSerf {
-				return nil // as Serf's agent; the log has the cause
+				return nil // exit with 0, as Serf's agent does; the log has the cause
 			}
 			return fmt.Errorf("a living member has the name %q; give this agent another -name", a.o.name)
 		case signal := <-a.process.Reload:
@@ -274,7 +285,8 @@ func (a *Agent) run() error {
 	}
 }
 
-// askToLeave makes Wait leave and return. It returns the result of the leave.
+// askToLeave asks the goroutine of Wait to leave the cluster and return. It returns the result of
+// the leave.
 func (a *Agent) askToLeave(ctx context.Context) error {
 	result := make(chan error, 1)
 	select {
@@ -285,16 +297,18 @@ func (a *Agent) askToLeave(ctx context.Context) error {
 	}
 }
 
-// signalEcho is how long after a signal another one is ignored: the terminal and the
-// parent process may both pass on the same Ctrl-C.
+// signalEcho is the time after a stop signal in which a second one is ignored, because the terminal
+// and the parent process may both pass on the same Ctrl-C.
 const signalEcho = time.Second
 
-// leave makes the member leave the cluster. After signalEcho another signal ends it at once.
+// leave makes the member leave the cluster. A second signal aborts the leave if it comes after
+// signalEcho, or at any time if the command is invoked as serf.
 func (a *Agent) leave() error {
 	a.leaving.Store(true)
 	a.console.steps.Info("requesting graceful leave from Serf")
 	a.notifySystemd("STOPPING=1")
-	// A seed may list this member already, but Leave can tell the seed only after the join has returned.
+	// Wait briefly for the first join. A seed may list this member already, but Leave can notify
+	// that seed only after the join has returned.
 	select {
 	case <-a.joined:
 	case <-time.After(a.o.Config.ProbeTimeout):

@@ -17,8 +17,8 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// addPaths adds the agent's paths to those of the status.Server. The log, profiles and the list of keys take POST
-// although they change nothing, so that they need the token.
+// addPaths adds the agent's HTTP paths to the status.Server. The log, the profiles and the list of
+// keys use POST although they change nothing, because POST requests need the token.
 func (a *Agent) addPaths() {
 	for pattern, h := range map[string]http.Handler{
 		"GET /healthz":           httpapi.Func(a.serveHealthz),
@@ -79,7 +79,8 @@ func (a *Agent) needsSerf(h http.Handler) http.Handler {
 	})
 }
 
-// JoinRequest is the body of POST /v1/agent/join. An address cannot be file:PATH, because errors would show the lines of any file.
+// JoinRequest is the body of POST /v1/agent/join. An address must not be file:PATH, because the
+// error messages would let a client read the lines of any file.
 type JoinRequest struct {
 	Addresses []string `json:"addresses"`
 }
@@ -139,11 +140,12 @@ func (a *Agent) serveForget(ctx context.Context, request ForgetRequest) (_ any, 
 		a.log.Info("Force leaving node: " + name)
 		err = a.node.RemoveFailedNode(request.Member)
 	}
-	a.list.ForgetMember(request.Member) // Serf does so too, but perhaps after the answer
+	a.list.ForgetMember(request.Member) // package serf does this too, but perhaps after the response
 	return Done{"all members are told that " + name + " has left"}, err
 }
 
-// checkLost returns an error unless "keys" names this member as failed, which it does for longer than the member is listed.
+// checkLost returns an error unless name is in Readiness.Lost, which keeps failed members for
+// longer than the member list does.
 func (a *Agent) checkLost(ctx context.Context, name string) error {
 	ready, err := a.list.Readiness(ctx)
 	if err == nil && !slices.Contains(ready.Lost, name) {
@@ -152,8 +154,9 @@ func (a *Agent) checkLost(ctx context.Context, name string) error {
 	return err
 }
 
-// signOfLife returns why m counts as running, or "". If any member reaches m, then m is alive or suspect here, because
-// m refutes its failure through that member. The ping finds a member that runs but has not joined again.
+// signOfLife returns the evidence that m is still running, or "" if there is none. Other members
+// need not be asked: if any of them reaches m, then m refutes its failure through that member, and
+// is alive or suspect here too. The ping finds a member that runs but has not joined again.
 func (a *Agent) signOfLife(ctx context.Context, m status.Member) string {
 	if m.State == "alive" {
 		return "is alive"

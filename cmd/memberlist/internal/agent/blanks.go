@@ -2,18 +2,22 @@ package agent
 
 import "fmt"
 
-// keyFlags bring a key. An empty one replaces no other value, and is left to checkBlanks if no key results.
+// keyFlags are the flags that supply a key. An empty value does not override a key from a source of
+// lower priority. If no source supplies a key, checkBlanks reports the empty value.
 var keyFlags = []string{"key", "key-file", "serf-rpc-key", "serf-rpc-key-file"}
 
-// serfBlanks has a warning for each protection that Serf takes for unset if it is empty. Templates for Serf rely on that.
+// serfBlanks has a warning for each security setting that Serf treats as unset if empty. Templates
+// for Serf rely on that.
 var serfBlanks = map[string]string{
 	"key":          "encrypt_key is empty, so nothing is encrypted",
 	"key-file":     "keyring_file is empty, so nothing is encrypted",
 	"serf-rpc-key": "rpc_auth is empty, so RPC clients need no key",
 }
 
-// checkBlanks refuses a protection that is named but has no value. A value that a script or a template has failed to
-// fetch must not switch the protection off, or rename the member. Under the name serf, those of serfBlanks only get a warning.
+// checkBlanks refuses a security setting, or -name, that is given with an empty value. A script or
+// a template may have failed to fetch the value, and that must not switch a protection off or
+// rename the member. When the command is invoked as serf, the settings in serfBlanks only cause a
+// warning.
 func (l layers) checkBlanks() error {
 	o := l.o
 	given := func(name string) bool { return l.sources[name] != nil }
@@ -40,11 +44,13 @@ func (l layers) checkBlanks() error {
 		{"require-identity", given("require-identity"), "it"},
 		{"seal", given("seal"), "it"},
 		{"lock-keys", given("lock-keys"), "it"},
-		{"label", given("label") || l.blanks["label"] == "", "a label"}, // "" is a label, and null is none
+		// In a file, "" is a valid label, but null is a missing value.
+		{"label", given("label") || l.blanks["label"] == "", "a label"},
 		{"name", o.name != "", "a name other than the host's"},
 	} {
 		_, isSet := o.lookupEnv(variableOf(s.name))
-		serfWouldStart := o.serf.invokedAsSerf && serfBlanks[s.name] != "" && !isSet // Serf has no variables
+		// Serf reads no environment variables, so an empty variable is always an error.
+		serfWouldStart := o.serf.invokedAsSerf && serfBlanks[s.name] != "" && !isSet
 		switch {
 		case s.ok:
 		case l.blanks[s.name] != "" && serfWouldStart:

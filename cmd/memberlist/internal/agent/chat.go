@@ -15,24 +15,29 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// A chat message is a line of -stdin that all other agents print. Between plain agents it is a user message:
+// A chat message is a line of -stdin that all other agents print. Plain agents (without package
+// serf) gossip it as a memberlist user message:
 //
 //	"ch" | 8 bytes id | uvarint length of the sender's name | that name | text
 //
-// Between agents that use package serf it is a user event, whose name is chatTopic and the sender's name.
+// Agents that use package serf send it as a user event, whose name is chatTopic followed by the
+// sender's name.
 const (
 	chatMagic = "ch"
 	chatTopic = "_message:"
 
-	// With these limits a message fits into one packet: 2 + 8 + 2 + 128 + 800 = 940 bytes, and up to 307 for label,
-	// encryption and checksum.
+	// With these limits a message fits into one packet: 2 + 8 + 2 + 128 + 800 = 940 bytes, and up
+	// to 307 for label, encryption and checksum.
 	chatTextMax = 800
 	chatNameMax = 128
 
-	chatMemory  = 4096 // ids that are remembered; a message circulates for a second or two
-	chatBacklog = 1024 // messages that may wait for gossip; those that were sent most often are dropped first
+	chatMemory = 4096 // ids kept to drop duplicates; a message circulates for 1 or 2 s
+	// chatBacklog limits the messages that wait for gossip. Those that were sent most often are
+	// dropped first.
+	chatBacklog = 1024
 
-	// chatRetransmitMult is high because no push/pull brings a message to a member that gossip has missed.
+	// chatRetransmitMult is high, because push/pull does not carry chat messages: a member that
+	// gossip misses never gets the message.
 	chatRetransmitMult = 12
 )
 
@@ -69,12 +74,15 @@ func parseChat(b []byte) (m chatMessage, ok bool) {
 	return m, true
 }
 
-// plainDelegate is the Delegate of a plain member. It has the metadata, and hears each chat message once.
+// plainDelegate is the memberlist.Delegate of a plain member. It supplies the metadata, and
+// delivers each chat message once.
 type plainDelegate struct {
 	memberlist.NopDelegate
-	meta      string
-	chats     bool                    // whether it passes chat messages on
-	onMessage func(from, text string) // from is empty for the user message of another program
+	meta  string
+	chats bool // whether it forwards chat messages
+	// onMessage is called for each new message. from is empty for a user message that is not a chat
+	// message.
+	onMessage func(from, text string)
 	queue     memberlist.TransmitLimitedQueue
 	list      atomic.Pointer[memberlist.Memberlist] // nil until Create has returned
 
@@ -101,7 +109,7 @@ func (d *plainDelegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.queue.GetBroadcasts(overhead, limit)
 }
 
-// Backlog keeps memberlist from polling an empty queue.
+// Backlog tells memberlist when the queue is empty, so that memberlist need not poll it.
 func (d *plainDelegate) Backlog() transmit.Backlog {
 	return transmit.Backlog{Empty: d.queue.NumQueued() == 0}
 }
@@ -114,7 +122,7 @@ func (d *plainDelegate) NotifyMsg(b []byte) {
 	}
 }
 
-// passOn reports whether m is new. If so, and the agent chats, it queues m for gossip.
+// passOn reports whether m is new. If it is, and d.chats is set, passOn queues m for gossip.
 func (d *plainDelegate) passOn(m chatMessage) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -168,11 +176,13 @@ func (a *Agent) say(text string) error {
 	return nil
 }
 
-// chats reports whether the options show that a plain agent is among agents. Among other programs it must stay
-// passive: their gossip can be a flood, and a message of theirs can look like a chat message.
+// chats reports whether a plain agent may take part in the chat, because its options suggest that
+// the other members are agents too. Among other programs it must stay passive: they may gossip
+// heavily, and one of their messages can look like a chat message.
 func (o *Options) chats() bool { return o.stdin || o.events != "" || o.followed }
 
-// printMessage prints what a member has heard. from is empty for the user message of another program.
+// printMessage prints a received message. from is empty for a user message that is not a chat
+// message.
 func (a *Agent) printMessage(from, text string) {
 	if from != "" || a.o.chats() {
 		a.print(Line{Event: status.Event{Event: "message", Name: from, Text: text}})

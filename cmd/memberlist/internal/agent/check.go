@@ -16,7 +16,8 @@ import (
 	"github.com/swimguard/memberlist/seeds"
 )
 
-// check checks the flags, and sets the fields that follow from them. Its errors begin with the flag.
+// check validates the flags, and sets the fields that are derived from them. Each error begins with
+// the name of the flag.
 func (o *Options) check() error {
 	var errLevel, errGroup, errConfig error
 	o.level, errLevel = parseLevel(o.log)
@@ -39,7 +40,7 @@ func (o *Options) check() error {
 	)
 }
 
-// checkRoles refuses a file that the agent would write although it has another role.
+// checkRoles refuses a path that the agent would write to, if another setting uses the same file.
 func (o *Options) checkRoles() error {
 	if o.tokenFile != "" && o.identity.file != "" && isSameFile(o.tokenFile, o.identity.file) {
 		return fmt.Errorf("-token-file: %s is also -identity; name a file of its own", o.tokenFile)
@@ -57,7 +58,7 @@ func (o *Options) checkRoles() error {
 	return nil
 }
 
-// isSameFile also knows files that do not exist yet.
+// isSameFile reports whether two paths name the same file, even one that does not exist yet.
 func isSameFile(a, b string) bool {
 	infoA, errA := os.Stat(a)
 	infoB, errB := os.Stat(b)
@@ -119,7 +120,9 @@ func (o *Options) readTags() error {
 		return fmt.Errorf("-tags-file: %w; repair the file, or delete it to start with the configured tags", err)
 	} else if o.serf.invokedAsSerf && o.serf.tagsFile != "" && len(o.tags) > 0 {
 		return errors.New("-tags-file excludes -tag, -role and tags in the settings; put these tags into the file")
-	} else if o.serf.invokedAsSerf { // the file is all there is, so a tag that is no longer configured stays
+	} else if o.serf.invokedAsSerf {
+		// Invoked as serf, the file is the only source of tags. Ignore the base file, so that a
+		// saved tag stays even though it is no longer configured.
 		o.savedTags.base = nil
 	}
 	for _, from := range []struct {
@@ -169,10 +172,11 @@ func (o *Options) protect(c *memberlist.Config) error {
 	return nil
 }
 
-// warnFunc is slog.Logger.Warn.
+// warnFunc has the signature of slog.Logger.Warn.
 type warnFunc func(msg string, args ...any)
 
-// warnOfMistakes reports settings that are valid, but most likely not meant. mapMode is the -map in force.
+// warnOfMistakes warns of settings that are valid, but probably not intended. mapMode is the value
+// of -map that is in effect.
 func (o *Options) warnOfMistakes(warn warnFunc, mapMode string) {
 	for _, text := range slices.Concat(o.warnings, o.savedTags.faults) {
 		warn(text)

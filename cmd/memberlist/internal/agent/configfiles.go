@@ -15,8 +15,8 @@ import (
 
 const maxConfigFiles = 256
 
-// configFiles returns the files that the values of -config name, the weakest first. A file that is named twice counts
-// in its last place, so that its handlers do not run twice.
+// configFiles returns the files that the values of -config name, the lowest priority first. A file
+// that is named twice is listed only at its last position, so that its handlers do not run twice.
 func configFiles(values []string) (files []string, err error) {
 	for _, value := range values {
 		paths := splitPaths(value)
@@ -40,7 +40,8 @@ func configFiles(values []string) (files []string, err error) {
 	return files, nil
 }
 
-// splitPaths reads value as a list, in the form of $PATH too, if its first item exists and value as a whole does not.
+// splitPaths splits a list of paths, which may have the form of $PATH. It leaves value whole if
+// that path exists, or if the first item does not.
 func splitPaths(value string) (paths []string) {
 	exists := func(path string) bool { _, err := os.Lstat(path); return err == nil }
 	for _, item := range usertext.List(value) {
@@ -59,7 +60,8 @@ func splitPaths(value string) (paths []string) {
 	return paths
 }
 
-// filesAt returns the sorted *.json of a directory, at least one, or else path itself.
+// filesAt returns a directory's sorted *.json files, at least one, or path itself if it is not a
+// directory.
 func filesAt(path string) (files []string, err error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return []string{path}, nil
@@ -72,10 +74,11 @@ func filesAt(path string) (files []string, err error) {
 		name := strings.ToLower(e.Name())
 		file := filepath.Join(path, e.Name())
 		switch {
-		case strings.HasPrefix(name, ".#"), strings.HasPrefix(name, "~$"), strings.HasPrefix(name, "._"): // of Emacs, Office and macOS
+		// Skip the lock and metadata files of Emacs, Office and macOS.
+		case strings.HasPrefix(name, ".#"), strings.HasPrefix(name, "~$"), strings.HasPrefix(name, "._"):
 		case strings.HasSuffix(name, ".json"):
 			files = append(files, file)
-		case strings.HasSuffix(name, ".json.txt"): // Notepad adds the ending, and Explorer hides it
+		case strings.HasSuffix(name, ".json.txt"): // Notepad adds .txt, and Explorer hides it
 			return nil, fmt.Errorf("%s would not be read; end its name with .json, or move it away", file)
 		}
 	}
@@ -85,8 +88,9 @@ func filesAt(path string) (files []string, err error) {
 	return files, nil
 }
 
-// checkConfigDirs refuses a file that a directory of -config includes although it has another role, and warns if the
-// file is still to be written. To skip the file would be unsafe: a wrong path could hide the settings with the key.
+// checkConfigDirs refuses a *.json file in a directory of -config if another flag uses that file,
+// for example for keys or tags. If the file does not exist yet, it only warns. Skipping the file
+// would be unsafe: a wrong path could then hide the settings that contain the key.
 func (o *Options) checkConfigDirs() error {
 	roles := map[string][]string{
 		"key-file": {o.keyFile}, "identity": {o.identity.file}, "token-file": {o.tokenFile}, "serf-rpc-key-file": {o.rpc.keyFile},
@@ -124,7 +128,7 @@ func hasNoConfigFiles(dir string) bool {
 	return errors.Is(err, errNoFiles)
 }
 
-// unreadIn returns the names in a directory, without the hidden ones.
+// unreadIn returns the names of the entries of dir, except hidden ones.
 func unreadIn(dir string) (names []string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {

@@ -16,15 +16,18 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// console is the standard output of an agent that is called serf: the facts of its start, and then its log.
+// console is the standard output of an agent that is invoked as serf. It prints a banner with the
+// main settings, and then the log.
 type console struct {
-	level slog.LevelVar // of the log, also under the agent's own name
-	out   io.Writer     // never waits; nil under the agent's own name, and with -json
+	level slog.LevelVar // the log level; also used when not invoked as serf
+	out   io.Writer     // never blocks; nil with -json, or if not invoked as serf
 
-	steps *slog.Logger // for the lines that scripts wait for in Serf's log; discards them under the agent's own name
+	// steps logs the progress lines that scripts wait for in Serf's log. It discards them if the
+	// command is not invoked as serf.
+	steps *slog.Logger
 
 	mu     sync.Mutex
-	held   []byte // the log, until it follows the facts of the start
+	held   []byte // log lines that are buffered until the banner is printed
 	flowed bool
 }
 
@@ -35,7 +38,7 @@ func (c *console) say(format string, args ...any) {
 	}
 }
 
-// banner prints the facts that scripts look for in the output of Serf's agent.
+// banner prints the start-up lines that scripts look for in the output of Serf's agent.
 func (c *console) banner(o *Options) {
 	conf := o.Config
 	address := func(host string, port int) string { return "'" + net.JoinHostPort(host, strconv.Itoa(port)) + "'" }
@@ -56,7 +59,7 @@ func (c *console) banner(o *Options) {
 	fact("Message Compression Enabled", conf.EnableCompression)
 }
 
-// flow prints the log so far, and lets later lines pass.
+// flow prints the buffered log lines. Later lines are then printed at once.
 func (c *console) flow() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -80,7 +83,8 @@ func (c *console) log(at time.Time, level slog.Level, text string) {
 
 func levelWord(level slog.Level) string { return strings.Replace(level.String(), "ERROR", "ERR", 1) }
 
-// lineHandler is a slog.Handler that turns each record into a text such as "agent: joined status=...".
+// lineHandler is a slog.Handler that turns each record into a text such as "agent: joined
+// status=...".
 type lineHandler struct {
 	level slog.Leveler
 	write func(at time.Time, level slog.Level, text string)
@@ -113,7 +117,8 @@ func (h lineHandler) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// libraryLog takes the library's lines, which have the words of Serf's log, such as "[INFO] serf: EventMemberJoin: a".
+// libraryLog passes the library's log lines, such as "[INFO] serf: EventMemberJoin: a", to a
+// slog.Logger.
 type libraryLog struct{ *slog.Logger }
 
 func (l libraryLog) Write(line []byte) (int, error) {

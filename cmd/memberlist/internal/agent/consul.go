@@ -9,7 +9,8 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// consulMember has the fields that Consul's HTTP API documents for /v1/agent/members. A serf.Member has the same fields.
+// consulMember has the fields that Consul's HTTP API documents for /v1/agent/members. A serf.Member
+// has the same fields.
 type consulMember = serf.Member
 
 func (a *Agent) serveConsulMembers(*http.Request) (any, error) {

@@ -18,16 +18,19 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// dryRun is a start that keeps no port, changes no file and contacts no member, because the agent may be running.
+// dryRun tries the steps of a start, for -print-config. It keeps no port open, changes no file and
+// contacts no member, because the real agent may be running at the same time.
 type dryRun struct {
 	*Options
 	log *slog.Logger
 }
 
-// DryRun finds what Load leaves to the start, in the words of the start. It returns an error only for what is wrong
-// on every host, for every user and at every moment, so that good settings pass beside the agent that runs with them.
+// DryRun finds the problems that Load does not find but a start would, and reports them with the
+// same messages as the start. It returns an error only for what is wrong on every host, for every
+// user and at any time. Everything else is a warning, so that valid settings pass even while an
+// agent runs with them.
 func (o *Options) DryRun() (warnings []string, err error) {
-	var mu sync.Mutex // the member of the rehearsal logs from its goroutines
+	var mu sync.Mutex // guards warnings; the trial member logs from its own goroutines
 	r := dryRun{o, slog.New(lineHandler{level: slog.LevelWarn, write: func(_ time.Time, _ slog.Level, text string) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -52,7 +55,8 @@ func (o *Options) DryRun() (warnings []string, err error) {
 	return warnings, nil
 }
 
-// wouldFail warns of an error, which may be nil, that would end a start on this host, by this user and now.
+// wouldFail warns that err would make a start fail now, on this host and for this user. It does
+// nothing if err is nil.
 func (r dryRun) wouldFail(err error) {
 	if errors.Is(err, errAddrInUse) || errors.Is(err, errSocketInUse) {
 		r.log.Warn("the start would fail, unless it replaces the process that listens there: " + err.Error())
@@ -61,7 +65,7 @@ func (r dryRun) wouldFail(err error) {
 	}
 }
 
-// ports listens on each port for a moment.
+// ports briefly listens on each configured port, to see whether it is usable.
 func (r dryRun) ports() error {
 	type use struct {
 		flag string
@@ -114,7 +118,8 @@ func tryPort(addr string, udpToo bool) error {
 	return udp.Close()
 }
 
-// member creates the member as the start does, but on any free port and without its files. So it knows no other member.
+// member creates a trial member as a real start would, but on any free port and without the key,
+// tags and snapshot files. So it contacts no other member.
 func (r dryRun) member() error {
 	try := func(ip string) error {
 		o := *r.Options
@@ -130,16 +135,18 @@ func (r dryRun) member() error {
 		return a.member().Shutdown()
 	}
 	err := try(r.Config.BindAddr)
-	if _, listening := backport.AsType[*net.OpError](err); listening { // ports has said that
+	// dryRun.ports has already reported a failure to listen.
+	if _, listening := backport.AsType[*net.OpError](err); listening {
 		return nil
-	} else if err != nil && try("127.0.0.1") == nil { // this host has no address to advertise
+	} else if err != nil && try("127.0.0.1") == nil { // no address to advertise on this host
 		r.wouldFail(err)
 		return nil
 	}
 	return err
 }
 
-// seedFiles reads the files of a flag for seeds. It asks no name server, because its context has ended.
+// seedFiles checks the file:PATH values of -join or -start-join. It passes a cancelled context to
+// the source, so that no DNS lookup is made.
 func (r dryRun) seedFiles(flag string, source seeds.Source, mustJoin bool) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -153,7 +160,8 @@ func (r dryRun) seedFiles(flag string, source seeds.Source, mustJoin bool) error
 	return nil
 }
 
-// warnUnlessDNS logs each of the joined errors of a source of seeds, except for the lookups, which a rehearsal does not make.
+// warnUnlessDNS logs each of the joined errors of a seed source. It skips DNS errors, because a dry
+// run makes no lookups.
 func (r dryRun) warnUnlessDNS(flag string, err error) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, part := range joined.Unwrap() {

@@ -16,7 +16,8 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// otherFiles tries the files that the agent makes or rewrites, beside the socket and the snapshot.
+// otherFiles checks that the agent could create or rewrite its files, other than the socket and the
+// snapshot.
 func (r dryRun) otherFiles() {
 	if isMissing(r.identity.file) {
 		r.wouldFail(r.identity.cannotMake(mayMakeNew(r.identity.file)))
@@ -45,7 +46,8 @@ func (r dryRun) otherFiles() {
 	}
 }
 
-// socketFile follows listenSocket.
+// socketFile checks that the control socket could be created. Its cases mirror those of
+// listenSocket.
 func (r dryRun) socketFile() error {
 	switch {
 	case r.socket == "off":
@@ -86,7 +88,7 @@ func (r dryRun) mayListenIn(dir string) error {
 	return cmp.Or(checkPrivate(dir), mayMake(path), checkSocketPath(path))
 }
 
-// snapshot lets package serf open a copy of the snapshot.
+// snapshot checks the file of -snapshot, by letting package serf open a temporary copy of it.
 func (r dryRun) snapshot() error {
 	path := r.serf.conf.SnapshotPath
 	if path == "" || r.plain {
@@ -136,7 +138,8 @@ func (r dryRun) snapshot() error {
 	return nil
 }
 
-// copySnapshot copies only the size of a file that package serf would refuse for it.
+// copySnapshot copies a snapshot. If that is too large for package serf, it writes only zeros, one
+// byte more than the limit.
 func copySnapshot(to, from string) error {
 	in, err := os.Open(from)
 	if err != nil {
@@ -155,13 +158,14 @@ func copySnapshot(to, from string) error {
 	return err
 }
 
-// isMissing also reports true for a path that this user cannot look at.
+// isMissing reports whether path names no file, or one that this user cannot stat. It is false for
+// an empty path.
 func isMissing(path string) bool {
 	_, err := os.Stat(path)
 	return path != "" && err != nil
 }
 
-// checkDirectoryOf returns why no user could make a file at path.
+// checkDirectoryOf returns an error if no user could create a file at path.
 func checkDirectoryOf(path string) error {
 	switch info, err := os.Stat(filepath.Dir(path)); {
 	case err == nil && !info.IsDir():
@@ -172,7 +176,7 @@ func checkDirectoryOf(path string) error {
 	return nil
 }
 
-// mayMake returns why this user could not make a file at path.
+// mayMake returns an error if this user could not create a file at path.
 func mayMake(path string) error {
 	if err := cmp.Or(checkDirectoryOf(path), mayWrite(filepath.Dir(path))); err != nil {
 		return &fs.PathError{Op: "open", Path: path, Err: cmp.Or(errors.Unwrap(err), err)}
@@ -180,7 +184,8 @@ func mayMake(path string) error {
 	return nil
 }
 
-// mayMakeNew is mayMake for a secret, which is never written through a link.
+// mayMakeNew is like mayMake, for a secret file. It also refuses a symbolic link, because a secret
+// is never created through one.
 func mayMakeNew(path string) error {
 	if target := linkTarget(path); target != path {
 		return fmt.Errorf("%s is a link to %s, which is missing", path, target)
@@ -188,7 +193,7 @@ func mayMakeNew(path string) error {
 	return mayMake(path)
 }
 
-// linkTarget returns path if it is no link.
+// linkTarget returns the target of a symbolic link, or path itself if it is not a link.
 func linkTarget(path string) string {
 	target, err := os.Readlink(path)
 	if err != nil {
@@ -199,7 +204,7 @@ func linkTarget(path string) string {
 	return filepath.Join(filepath.Dir(path), target)
 }
 
-// mayReplace returns why safefile.Replace would fail.
+// mayReplace returns an error if safefile.Replace would fail for path.
 func mayReplace(path string) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target

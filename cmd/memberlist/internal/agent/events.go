@@ -14,17 +14,20 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// Line is an event as it is printed. Besides the events of the status.Server there are started, message, answer, result, leaving and stopped.
+// Line is an event as the agent prints it. Besides the events of the status.Server, the agent adds
+// these kinds: started, message, answer, result, leaving and stopped.
 type Line struct {
 	status.Event
-	Missing []string `json:"missing,omitempty"` // the members that have not answered a query
-	Acked   []string `json:"acked,omitempty"`   // those of Missing that have confirmed the query; sorted
-	Page    string   `json:"page,omitempty"`    // the address of -http, in the line "started"
+	Missing []string `json:"missing,omitempty"` // members that have not answered a query
+	// Acked has the members of Missing that have acknowledged the query, sorted.
+	Acked []string `json:"acked,omitempty"`
+	Page  string   `json:"page,omitempty"` // the URL of -http, in the line "started"
 
-	Protection string `json:"protection,omitempty"` // memberlist.Status.Protection, in the line "started"
+	// Protection is memberlist.Status.Protection. It is set in the line "started".
+	Protection string `json:"protection,omitempty"`
 }
 
-// Silent returns the members that have neither answered a query nor confirmed it.
+// Silent returns the members that have neither answered nor acknowledged a query.
 func (l Line) Silent() []string {
 	return slices.DeleteFunc(slices.Clone(l.Missing), func(name string) bool {
 		_, acked := slices.BinarySearch(l.Acked, name)
@@ -45,7 +48,7 @@ func (l Line) Format(layout string) string {
 	}
 	tags := Tags(l.Tags).String()
 	text := strconv.Quote(l.Text)
-	if l.Event.Event == "log" { // slog has quoted its parts
+	if l.Event.Event == "log" { // slog has already quoted the values in a log line
 		text = l.Text
 	}
 	addNames := func(title string, names []string) {
@@ -95,13 +98,14 @@ func (a *Agent) print(l Line) {
 	l.Time = cmp.Or(l.Time, time.Now())
 	if a.o.JSON || a.o.events == "json" {
 		display.JSON(a.process.Out, l)
-	} else if !a.o.serf.invokedAsSerf || a.o.stdin || a.o.events != "" { // Serf's agent has its events in the log
+	} else if !a.o.serf.invokedAsSerf || a.o.stdin || a.o.events != "" {
+		// When invoked as serf, the agent by default only logs events, as Serf's agent does.
 		fmt.Fprintln(a.process.Out, l.Format(timeLayout))
 	}
 }
 
-// printStart prints this member, and the members that have found it already, because the Server may have no events
-// for them. It returns their names.
+// printStart prints the line "started", and a line "joined" for each member that is already known,
+// because the status.Server may publish no events for those. It returns the printed names.
 func (a *Agent) printStart(page string) (printed map[string]bool) {
 	printed = map[string]bool{}
 	var lines []Line
@@ -110,7 +114,7 @@ func (a *Agent) printStart(page string) (printed map[string]bool) {
 		printed[m.Name] = true
 		if m.Self {
 			e.Event = "started"
-			if !a.o.followed { // the agent has printed that line before it became plain
+			if !a.o.followed { // after a restart as a plain agent, do not print it again
 				a.print(Line{Event: e, Page: page, Protection: a.list.Status().Protection})
 			}
 		} else {
@@ -127,7 +131,8 @@ func (a *Agent) printStart(page string) (printed map[string]bool) {
 	return printed
 }
 
-// printLoop prints the events of the Server until the agent stops. It leaves out the joins that printStart has printed.
+// printLoop prints the events of the Server until the agent stops. It leaves out the joins that
+// printStart has printed.
 func (a *Agent) printLoop(printed map[string]bool) {
 	hasLeft := sync.OnceFunc(func() { close(a.left) })
 	for e := range a.server.Events(a.ctx) {

@@ -12,7 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// checkExposure raises a problem while any host can make this agent act.
+// checkExposure raises a problem while any host can control this agent or trigger its handlers.
 func (a *Agent) checkExposure() {
 	const source = "exposure"
 	problems := layer.Of(a.list).Problems
@@ -27,7 +27,8 @@ func (a *Agent) checkExposure() {
 	}
 }
 
-// holdsSecret reports whether the values of a flag are secret. Of handlers, only the address of a webhook with TLS is.
+// holdsSecret reports whether the values of a flag contain a secret. Among the handlers of -on,
+// only an https URL is treated as one.
 func holdsSecret(flag string, values []string) bool {
 	return slices.Contains(secretFlags, flag) && slices.ContainsFunc(values, func(v string) bool {
 		return v != "" && (flag != "on" || strings.Contains(v, "https://"))
@@ -36,7 +37,8 @@ func holdsSecret(flag string, values []string) bool {
 
 var secretField = regexp.MustCompile(`(?i)(key|token|secret|password)" *: *"[^"{]`)
 
-// secretTemplates returns the templates of webhooks that have a constant key, such as PagerDuty's routing_key.
+// secretTemplates returns the webhook templates that contain a literal secret, such as PagerDuty's
+// routing_key.
 func (o *Options) secretTemplates() (paths []string) {
 	for _, handler := range o.on.texts {
 		if path := hooks.TemplateFile(handler); path != "" {

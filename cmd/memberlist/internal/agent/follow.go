@@ -14,19 +14,22 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// A member is plain or uses package serf from its start to its end, and the two kinds refuse each other. The agents of
-// the first release are plain, and their command lines do not say so. So an agent with such a command line follows its
-// cluster: if it has never had another member, and an address of -join turns out to be plain, it starts again as a
-// plain member. A member that calls this agent has no such effect, because any non-member could do that.
+// A member is either plain (memberlist only) or uses package serf, for as long as it runs, and the
+// two kinds refuse each other. The agents of the first release are plain, although their command
+// lines have no -plain. An upgraded agent with such a command line could not join them. So it
+// follows its cluster: if it has never had another member, and an address of -join turns out to be
+// plain, it restarts as a plain member. An incoming join never causes this restart, because any
+// non-member could send one.
 
-// plainFlags are the flags with which an agent may follow its cluster. Any other flag, also -plain=false, fixes its kind.
+// plainFlags are the flags with which the agent may restart as a plain member (without package
+// serf). Any other flag, even -plain=false, prevents that.
 var plainFlags = []string{
 	"advertise", "bind", "events", "join", "join-once", "key", "key-file", "label", "leave-timeout", "log", "meta", "name",
 	"profile", "reclaim", "socket", "stdin", "snapshot", "rejoin", "tags-file", "hide-payloads",
 }
 
-// metOtherKind reports whether a join has failed between a plain member, whose delegate has the version 0, and one
-// that is not plain. Either side may have noticed that.
+// metOtherKind reports whether err means that a join has failed because one member is plain (its
+// delegate version is 0) and the other is not. The error may come from either side.
 func metOtherKind(err error) bool {
 	own, ok := backport.AsType[*memberlist.VersionError](err)
 	if ok && own.Delegate {
@@ -37,7 +40,7 @@ func metOtherKind(err error) bool {
 
 var errPlainCluster = errors.New("the cluster is plain")
 
-// mayFollow reports whether an agent with these options may become plain.
+// mayFollow reports whether an agent with these options may restart as a plain member.
 func (o *Options) mayFollow() bool {
 	if o.plain || o.serf.invokedAsSerf || slices.ContainsFunc(o.join, isList) {
 		return false
@@ -46,7 +49,8 @@ func (o *Options) mayFollow() bool {
 	return !slices.ContainsFunc(o.Settings, needsSerf)
 }
 
-// noticePlainCluster closes a.plainCluster and reports true if the agent is to start again as a plain member.
+// noticePlainCluster reports whether the agent must restart as a plain member. If so, it closes
+// a.plainCluster.
 func (a *Agent) noticePlainCluster() bool {
 	if !a.o.mayFollow() || a.ready.Load() || !metOtherKind(layer.Of(a.list).Joiner.JoinError()) {
 		return false
@@ -55,8 +59,9 @@ func (a *Agent) noticePlainCluster() bool {
 	return true
 }
 
-// awaitPlainCluster is for seeds that start after this agent. It returns when the agent has had another member,
-// or with the result of noticePlainCluster.
+// awaitPlainCluster repeats noticePlainCluster, for seeds that start later than this agent. It
+// returns true if a seed turns out to be plain, and false once the agent has had another member or
+// stops.
 func (a *Agent) awaitPlainCluster() (plain bool) {
 	if len(a.o.join) == 0 {
 		return false
@@ -69,7 +74,8 @@ func (a *Agent) awaitPlainCluster() (plain bool) {
 	return false
 }
 
-// startPlain starts the plain agent that takes the place of a, which is closed. It has the same address and keys.
+// startPlain starts a plain agent that replaces a, with the same address and keys. a must be closed
+// already.
 func (a *Agent) startPlain() (*Agent, error) {
 	o := *a.o
 	o.plain = true
@@ -80,18 +86,19 @@ func (a *Agent) startPlain() (*Agent, error) {
 	return startAgent(&o, a.rawProcess, a.input)
 }
 
-// kindAdviser is a slog.Handler that adds the cause and the remedy to a line about a member of the other kind.
-// A handler gets errors only as text.
+// kindAdviser is a slog.Handler that adds the remedy to a line about a mismatch of plain and Serf
+// members. It gets errors only as text.
 type kindAdviser struct {
 	slog.Handler
-	plain bool // the kind of this agent
+	plain bool // whether this agent is plain
 }
 
 func (h kindAdviser) Handle(ctx context.Context, r slog.Record) error {
 	found := false
 	r.Attrs(func(attr slog.Attr) bool {
 		text := attr.Value.String()
-		found = reason.Says(text, reason.ErrPlainAndSerf) && !strings.Contains(text, "start this agent") // join has added that
+		// Skip a line to which explainJoin has already added the remedy.
+		found = reason.Says(text, reason.ErrPlainAndSerf) && !strings.Contains(text, "start this agent")
 		return !found
 	})
 	if found {

@@ -20,7 +20,9 @@ import (
 
 // handlerOptions are the flags for scripts and webhooks.
 type handlerOptions struct {
-	texts   option.Repeated // check parses them, because option.Set would print a wrong one with its secret
+	// texts are the raw values of -on. They are parsed later, in check, because the error of
+	// option.Set would print an invalid value with its secret.
+	texts   option.Repeated
 	keyFile string
 	flags   *flag.FlagSet
 	hooks.Settings
@@ -44,7 +46,7 @@ func (o *handlerOptions) programs() (paths []string) {
 func (o *handlerOptions) check() (err error) {
 	for i, text := range o.texts {
 		h, err := hooks.Parse(text)
-		if err != nil && h.Program() != "" { // the text is right, but the program cannot run
+		if err != nil && h.Program() != "" { // the syntax is valid, but the program cannot run
 			err = hostError{err}
 		}
 		if err != nil {
@@ -65,7 +67,8 @@ func (o *handlerOptions) check() (err error) {
 	return err
 }
 
-// handlerWarnings says which handlers will fail on this host as it is now, and what to do about each.
+// handlerWarnings says which handlers will fail on this host as it is now, and what to do about
+// each.
 func (o *Options) handlerWarnings() (warnings []string) {
 	for i, h := range o.on.Handlers {
 		if err := h.Obstacle(); err != nil {
@@ -75,7 +78,7 @@ func (o *Options) handlerWarnings() (warnings []string) {
 	return warnings
 }
 
-// readSecret returns the file of a flag without the white space around it, or nothing if path is empty.
+// readSecret returns a file's contents without surrounding white space, or nil if path is empty.
 func readSecret(flag, path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
@@ -89,7 +92,7 @@ func readSecret(flag, path string) ([]byte, error) {
 	return []byte(data), nil
 }
 
-// handlerGrace is how long a stopping agent lets its handlers go on.
+// handlerGrace is how long a stopping agent waits for its handlers to finish.
 const handlerGrace = 2 * time.Second
 
 func (a *Agent) startHandlers() {
@@ -100,7 +103,8 @@ func (a *Agent) startHandlers() {
 
 func (a *Agent) setHandlers(o *Options) {
 	s := o.on.Settings
-	s.Env = []string{"MEMBERLIST_AGENT=" + a.socket} // so that the verbs in a script find this agent
+	// This variable lets the subcommands in a handler script find this agent.
+	s.Env = []string{"MEMBERLIST_AGENT=" + a.socket}
 	s.Cluster = a.o.label
 	a.handlers.Set(s)
 	for _, warning := range o.handlerWarnings() {
@@ -108,7 +112,7 @@ func (a *Agent) setHandlers(o *Options) {
 	}
 }
 
-// isHandled reports whether the filter of a script names this query.
+// isHandled reports whether the filter of a handler names the query q.
 func (a *Agent) isHandled(q *serf.Query) bool {
 	return slices.ContainsFunc(a.current.Load().on.Handlers, func(h hooks.Handler) bool { return h.Answers(q.Name) })
 }
@@ -123,14 +127,16 @@ func (a *Agent) callHandlersForSerf(event serf.Event) {
 	}
 }
 
-// callHandlersForStatus passes events about members on only with -plain. Otherwise they come from package serf.
+// callHandlersForStatus forwards member events only with -plain. Otherwise handlers get them from
+// package serf.
 func (a *Agent) callHandlersForStatus(event status.Event) {
 	if e, ok := hooks.FromStatus(event); ok && (a.o.plain || e.Finding != nil) {
 		a.handlers.Handle(e, a.o.Config.Name, serf.TagsOf(a.list.LocalNode()))
 	}
 }
 
-// backlogLoop raises a problem while a handler takes no events, until the agent stops.
+// backlogLoop raises the problem SlowProgram while a handler is stuck and events wait for it. It
+// runs until the agent stops.
 func (a *Agent) backlogLoop() {
 	for wait.Sleep(a.ctx, 15*time.Second) {
 		if _, stalled := a.handlers.Backlog(); stalled > problem.Restart {

@@ -12,8 +12,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// checkAlive takes the locks of the member and of the Server, so it hangs if one of them is stuck. It
-// does not look at other members, because such a check restarts the whole cluster at once.
+// checkAlive is the liveness check. It takes the locks of the member and of the status.Server, so
+// it hangs if either is stuck. It ignores other members, because a check that depended on them
+// could get all agents of the cluster restarted at once.
 func (a *Agent) checkAlive() {
 	a.list.Explain(a.o.Config.Name)
 	a.server.Member(a.o.Config.Name)
@@ -24,7 +25,8 @@ func (a *Agent) serveHealthz(*http.Request) (any, error) {
 	return Done{"alive"}, nil
 }
 
-// updateReady never takes readiness back, because the failure of other members must not take this one out of service.
+// updateReady makes the agent ready once the cluster has -expect members. It stays ready, because
+// the failure of other members must not take it out of service.
 func (a *Agent) updateReady() {
 	if a.list.NumMembers() >= a.o.expect {
 		a.ready.Store(true)
@@ -58,10 +60,10 @@ func (a *Agent) notifySystemd(state string) {
 	}
 }
 
-// watchdogNotices is how often the agent notifies systemd in each WatchdogSec.
+// watchdogNotices is the number of notifications that systemd gets per WatchdogSec.
 const watchdogNotices = 3
 
-// watchdogLoop tells systemd that the agent works, until it stops.
+// watchdogLoop regularly tells systemd's watchdog that the agent works, until the agent stops.
 func (a *Agent) watchdogLoop() {
 	micros, _ := strconv.ParseInt(a.o.getenv("WATCHDOG_USEC"), 10, 48)
 	pid := a.o.getenv("WATCHDOG_PID")

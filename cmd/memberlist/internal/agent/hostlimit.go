@@ -5,15 +5,16 @@ import (
 	"sync"
 )
 
-// hostLimit is a listener that limits the open connections of each remote host. Otherwise one non-member
-// could take all connections, and Kubernetes would kill an agent whose /healthz does not answer.
+// hostLimit is a listener that limits the open connections of each remote host. Otherwise one
+// non-member could take all connections, and Kubernetes would kill an agent whose /healthz does not
+// answer.
 type hostLimit struct {
 	net.Listener
 	most    int
-	refused func(net.Addr) // may be nil
+	refused func(net.Addr) // called for each refused connection; may be nil
 
 	mu   sync.Mutex
-	open map[string]int // by IP address
+	open map[string]int // open connections, by IP address
 }
 
 func limitHosts(l net.Listener, most int) *hostLimit {
@@ -42,7 +43,7 @@ func (l *hostLimit) Accept() (net.Conn, error) {
 	}
 }
 
-// add returns the host's new number of connections.
+// add changes the host's number of connections by n, and returns the new number.
 func (l *hostLimit) add(host string, n int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

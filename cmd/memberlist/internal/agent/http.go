@@ -17,14 +17,15 @@ import (
 )
 
 const (
-	maxConnections = 256      // of each listener; further ones wait in the kernel
+	maxConnections = 256      // per listener; further ones wait in the kernel
 	maxRequest     = 64 << 10 // bytes of a header, and of a body
 	readTimeout    = 10 * time.Second
 	writeTimeout   = 2 * time.Minute // package httpapi sets its own
 	minToken       = 16              // characters
 )
 
-// website is what -http opens. Without that flag it is zero.
+// website is the listener of -http, with its token and the URL of its page. It is the zero value
+// without that flag.
 type website struct {
 	listener    net.Listener
 	token, page string
@@ -44,7 +45,9 @@ func (a *Agent) listenHTTP() (w website, err error) {
 		at.IP = net.IPv4(127, 0, 0, 1)
 	}
 	w.page = "http://" + at.String() + "/"
-	if a.o.tokenFile == "" { // only a token that ends with the process is printed, because output often goes to a shared log
+	// The URL is printed, and output often goes to a shared log. So the URL includes the token only
+	// if the token expires with this process.
+	if a.o.tokenFile == "" {
 		w.token = rand.Text()
 		w.page += "#token=" + w.token
 	} else {
@@ -56,7 +59,8 @@ func (a *Agent) listenHTTP() (w website, err error) {
 	return w, nil
 }
 
-// readToken returns "" if the file is missing and its directory exists.
+// readToken reads the token from a file. It returns "" and no error if the file is missing but its
+// directory exists.
 func readToken(path string) (string, error) {
 	data, err := usertext.ReadSecret(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -70,7 +74,7 @@ func readToken(path string) (string, error) {
 	return token, err
 }
 
-// loadToken is readToken, and makes the file if it is missing.
+// loadToken is like readToken, but creates the file with a new token if it is missing.
 func loadToken(path string) (string, error) {
 	if token, err := readToken(path); token != "" || err != nil {
 		return token, err
@@ -81,16 +85,18 @@ func loadToken(path string) (string, error) {
 	}
 	token := rand.Text()
 	_, err = fmt.Fprintln(f, token)
-	f.Sync() // not every file system can, and the agent must start there too
+	f.Sync() // ignore the error: some file systems cannot sync, and the agent must still start
 	err = errors.Join(err, f.Close())
 	if err != nil {
-		os.Remove(path) // an empty file would stop each later start, also when the disk has room again
+		// An empty file would make every later start fail, even when the disk has room again.
+		os.Remove(path)
 	}
 	safefile.SyncName(path)
 	return token, err
 }
 
-// checkToken does not make a missing file, because -print-config often runs as another user than the agent.
+// checkToken validates -token-file. It does not create a missing file, because -print-config often
+// runs as a different user than the agent.
 func (o *Options) checkToken() error {
 	if o.http == "" || o.tokenFile == "" {
 		return nil
@@ -113,7 +119,7 @@ func (a *Agent) serve(l net.Listener, h http.Handler) {
 		BaseContext: func(net.Listener) context.Context { return a.ctx },
 		ConnState: func(_ net.Conn, state http.ConnState) {
 			switch state {
-			case http.StateNew: // Serve accepts no other connection during this call
+			case http.StateNew: // waiting for a slot here keeps Serve from accepting more
 				select {
 				case slots <- struct{}{}:
 				case <-a.ctx.Done():
@@ -132,7 +138,8 @@ func (a *Agent) serve(l net.Listener, h http.Handler) {
 		}
 	})
 	a.onClose(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second) // for the answer to "leave"
+		// Allow one second, so that a request to leave is still answered.
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		s.Shutdown(ctx)
 		s.Close()

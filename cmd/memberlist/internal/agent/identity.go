@@ -64,8 +64,9 @@ func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
 	return nil
 }
 
-// read makes a missing file only if the agent will use the new key. -print-config often runs as another user,
-// whose file the agent could not read.
+// read returns the identity in the file of -identity. It creates a missing file only if the agent
+// will use the new key, so not with checkOnly: -print-config often runs as a different user, whose
+// file the agent could not read.
 func (o *identityOptions) read(checkOnly bool) (*memberlist.Identity, error) {
 	switch _, err := os.Stat(o.file); {
 	case !errors.Is(err, os.ErrNotExist), usertext.LooksLikeKey(o.file):
@@ -78,7 +79,7 @@ func (o *identityOptions) read(checkOnly bool) (*memberlist.Identity, error) {
 	return memberlist.IdentityFile(o.file)
 }
 
-// cannotMake returns err, which may be nil, in the words of memberlist.IdentityFile.
+// cannotMake gives err, which may be nil, the wording of memberlist.IdentityFile.
 func (o *identityOptions) cannotMake(err error) error {
 	if err == nil {
 		return nil
@@ -86,7 +87,8 @@ func (o *identityOptions) cannotMake(err error) error {
 	return fmt.Errorf("-identity: memberlist: identity file %s is missing, and cannot be made in %s: %w", o.file, filepath.Dir(o.file), cmp.Or(errors.Unwrap(err), err))
 }
 
-// ParsePublicKey reads what memberlist identity prints. Its error does not quote text, which may be a secret by mistake.
+// ParsePublicKey parses a key as "memberlist identity" prints it. Its error does not quote text,
+// because the user may have given a secret by mistake.
 func ParsePublicKey(text string) (ed25519.PublicKey, error) {
 	key, err := hex.DecodeString(usertext.Value(text))
 	if err != nil || len(key) != ed25519.PublicKeySize {
@@ -95,7 +97,8 @@ func ParsePublicKey(text string) (ed25519.PublicKey, error) {
 	return key, nil
 }
 
-// nextStep says how far the move to -require-identity is. It is empty without -identity.
+// nextStep returns advice on the next step towards -require-identity. It returns "" without
+// -identity.
 func (o *identityOptions) nextStep(r *memberlist.Readiness) string {
 	needed := "-identity"
 	if len(o.authorities) > 0 {

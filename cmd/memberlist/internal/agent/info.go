@@ -13,14 +13,18 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// Info is what the agent knows beyond status.Info.
+// Info is the response to GET /v1/agent/info. It has what the agent knows beyond status.Info.
 type Info struct {
-	Version     string            `json:"version"`
-	Socket      string            `json:"socket,omitempty"`
-	Encrypted   bool              `json:"encrypted"`           // whether this agent encrypts what it sends
-	In          float64           `json:"in_bytes_per_second"` // in packets, over the last 30 to 60 s
-	Out         float64           `json:"out_bytes_per_second"`
-	Queue       int               `json:"queue"`          // messages that wait for gossip; those about members are counted every 30 s
+	Version string `json:"version"`
+	Socket  string `json:"socket,omitempty"`
+	// Encrypted says whether this agent encrypts what it sends.
+	Encrypted bool `json:"encrypted"`
+	// In and Out are the UDP traffic, averaged over the last 30 to 60 s.
+	In  float64 `json:"in_bytes_per_second"`
+	Out float64 `json:"out_bytes_per_second"`
+	// Queue counts the messages that wait for gossip. The count of those about members is updated
+	// only every 30 s.
+	Queue       int               `json:"queue"`
 	Serf        map[string]string `json:"serf,omitempty"` // serf.Serf.Stats
 	Config      []Setting         `json:"config"`
 	ReloadError string            `json:"reload_error,omitempty"` // why the last SIGHUP has failed
@@ -56,7 +60,7 @@ func (a *Agent) serveInfo(*http.Request) (any, error) {
 	return info, nil
 }
 
-// traffic is how many bytes the process has received and sent in packets until some time.
+// traffic is a sample of the bytes that the process has received and sent in UDP packets so far.
 type traffic struct {
 	at      time.Time
 	in, out float64
@@ -74,7 +78,8 @@ func (a *Agent) trafficLoop() {
 	}
 }
 
-// serveProfiles is POST /v1/agent/profile?for=10s. It returns Go's profiles by name. They hold call stacks and no data.
+// serveProfiles serves POST /v1/agent/profile?for=10s. It returns Go's runtime profiles by name.
+// They contain only call stacks, and none of the agent's data.
 func serveProfiles(r *http.Request) (any, error) {
 	p := httpapi.ParamsOf(r)
 	profiles := map[string][]byte{}

@@ -18,26 +18,31 @@ import (
 	"github.com/swimguard/memberlist/seeds"
 )
 
-// aloneCheckInterval is how often an agent that is alone looks whether its seeds have turned out to be plain.
+// aloneCheckInterval is how often an agent that is alone checks for other members, and for seeds that are
+// plain (without package serf).
 const aloneCheckInterval = 2 * time.Second
 
-// joinLoop joins all addresses of -join, and then keeps joining those at which no member is. So an agent may be
-// started before the others, and seeds may be replaced.
+// joinLoop joins all addresses of -join, and then keeps trying each address that does not belong to
+// a member. So an agent may be started before the others, and seeds may be replaced.
 func (a *Agent) joinLoop() {
 	if plain, err := a.joinFirst(); plain || !a.retryJoin(err, a.o.serf.retryMax) {
 		return
 	}
 	for a.o.serf.invokedAsSerf || !a.hasSeeds() {
 		a.joinWhileAlone()
-		if !a.awaitSeeds(nil) || !a.retryJoin(a.joinAgain(), 0) { // -retry-max must not end an agent that has started well
+		// These retries have no limit, because -retry-max must not end an agent that has started
+		// well.
+		if !a.awaitSeeds(nil) || !a.retryJoin(a.joinAgain(), 0) {
 			return
 		}
 	}
 	if a.awaitPlainCluster() || !wait.Sleep(a.ctx, aloneCheckInterval) {
 		return
 	}
-	// Only the first cluster has earlier events to ignore. Package serf goes on ignoring them after a join that has failed.
-	// Its joins take turns, so further ones would make the verb join wait for seeds that are silent.
+	// Package serf must be told to ignore the user events from before this agent joined its first
+	// cluster, and remembers that after a failed join. Once it knows, or there are other members,
+	// join through the Memberlist: package serf runs one join at a time, so the subcommand join
+	// would have to wait for silent seeds.
 	ignoring := false
 	join := func(ctx context.Context, addrs []string) (int, error) {
 		if ignoring || a.list.NumMembers() > 1 {
@@ -47,12 +52,14 @@ func (a *Agent) joinLoop() {
 		ignoring = answered < len(addrs)
 		return answered, a.o.explainJoin(err)
 	}
-	report := func(err error) { a.log.Debug("cannot join all seeds", "err", err) } // the Memberlist logs an address that keeps failing
+	// Debug level is enough, because the Memberlist itself logs an address that keeps failing.
+	report := func(err error) { a.log.Debug("cannot join all seeds", "err", err) }
 	seeds.Follow(a.ctx, a.list, a.seedSource(), seeds.JoinWith(join), seeds.OnError(report))
 }
 
-// joinWhileAlone goes on after a join that only this agent has answered, until there is another member or a reload
-// changes -join. These attempts do not count for -retry-max, because a cluster of one is no failure.
+// joinWhileAlone keeps joining if this agent itself was the only seed to answer, until there is
+// another member or a reload changes -join. -retry-max does not apply, because a cluster of one is
+// not a failure.
 func (a *Agent) joinWhileAlone() {
 	var addrs []string
 	forget := func() {
@@ -68,7 +75,8 @@ func (a *Agent) joinWhileAlone() {
 	var next time.Time
 	for a.hasSeeds() && len(a.reloads.seeds.changed) == 0 && a.list.NumMembers() == 1 {
 		if time.Now().After(next) {
-			// The status has the errors of the source and of the joins.
+			// Errors are ignored here, because the Memberlist's Status reports those of the seed
+			// source and of the joins.
 			found, _ := layer.Of(a.list).Joiner.AskSource(a.ctx, joining.Meanwhile{Join: joinEarly}, a.seedSource())
 			addrs = slices.DeleteFunc(addrs, func(addr string) bool { return slices.Contains(found, addr) })
 			forget()
@@ -82,7 +90,8 @@ func (a *Agent) joinWhileAlone() {
 	}
 }
 
-// joinFirst returns the result of noticePlainCluster, and the error of -join.
+// joinFirst makes the first attempt to join. It returns the result of noticePlainCluster, and the
+// error of -join.
 func (a *Agent) joinFirst() (plain bool, err error) {
 	defer close(a.joined)
 	if len(a.o.serf.startJoin) > 0 {
@@ -138,7 +147,9 @@ func (a *Agent) joinSeeds(source seeds.Source) (answered int, err error) {
 	return answered, a.o.explainJoin(err)
 }
 
-// retryJoin repeats a join that has failed with err, as -retry-interval says, most times unless that is 0. It returns false if the agent ends.
+// retryJoin repeats a join that has failed with err, every -retry-interval, until one succeeds.
+// most limits the retries, and 0 means no limit. retryJoin returns false if the agent is stopping
+// or the limit is reached.
 func (a *Agent) retryJoin(err error, most int) bool {
 	delay := a.o.serf.retryDelay()
 	for retries := 0; err != nil && delay > 0; retries++ {
@@ -153,7 +164,8 @@ func (a *Agent) retryJoin(err error, most int) bool {
 	return true
 }
 
-// joinAgain makes one attempt. It returns nil if a seed has answered, or if a reload has removed -join.
+// joinAgain makes one attempt to join the seeds. It returns nil if a seed has answered, or if a
+// reload has removed -join.
 func (a *Agent) joinAgain() error {
 	answered, err := a.joinSeeds(a.seedSource())
 	if answered > 0 {
@@ -167,7 +179,8 @@ func (a *Agent) joinAgain() error {
 	return nil
 }
 
-// join ignores earlier user events unless replay is set, because they would be printed with the present time.
+// join joins the members at addrs. Unless replay is set, it ignores the cluster's earlier user
+// events, because they would be printed with the current time.
 func (a *Agent) join(ctx context.Context, addrs []string, replay bool) (answered int, err error) {
 	a.console.steps.Info(fmt.Sprintf("joining: %v replay: %v", addrs, replay))
 	if a.o.plain {
@@ -178,7 +191,9 @@ func (a *Agent) join(ctx context.Context, addrs []string, replay bool) (answered
 	if answered > 0 {
 		a.console.steps.Info(fmt.Sprintf("joined: %d nodes", answered))
 	}
-	if a.o.serf.invokedAsSerf { // Serf's agent does not come back to an address, so a seed can be taken out of the cluster
+	// Serf's agent never contacts a joined address again. Do the same when invoked as serf, so that
+	// a seed can be taken out of the cluster.
+	if a.o.serf.invokedAsSerf {
 		for _, addr := range addrs {
 			a.list.Forget(addr)
 		}
@@ -192,7 +207,8 @@ func (o *Options) explainJoin(err error) error {
 	if o.plain {
 		hint = "is not plain memberlist. If its members are agents or use Serf, start this agent without -plain and -meta"
 	}
-	if failed, ok := backport.AsType[*memberlist.JoinError](err); ok { // drops the heading and the bullets
+	// Keep only the errors of the addresses, without the heading and the bullets of the JoinError.
+	if failed, ok := backport.AsType[*memberlist.JoinError](err); ok {
 		err = errors.Join(failed.Unwrap()...)
 	}
 	if errors.Is(err, memberlist.ErrDecrypt) || errors.Is(err, memberlist.ErrNotEncrypted) || errors.Is(err, memberlist.ErrEncryptionNotConfigured) {
@@ -205,7 +221,8 @@ func (o *Options) explainJoin(err error) error {
 	return err
 }
 
-// isList reports whether a value of -join has a srv:NAME or a file:PATH. With a port behind the colon it is a host.
+// isList reports whether a value of -join contains srv:NAME or file:PATH. If only a port follows
+// the colon, "srv" or "file" is an ordinary host name.
 func isList(value string) bool {
 	return slices.ContainsFunc(strings.Fields(strings.ReplaceAll(value, ",", " ")), func(word string) bool {
 		kind, rest, _ := strings.Cut(word, ":")
@@ -213,7 +230,7 @@ func isList(value string) bool {
 	})
 }
 
-// seedFilesOf returns the files that the values of a flag for seeds name.
+// seedFilesOf returns the path of each file:PATH in the values of -join or -start-join.
 func seedFilesOf(values []string) (paths []string) {
 	for word := range strings.FieldsSeq(strings.ReplaceAll(strings.Join(values, " "), ",", " ")) {
 		if path, ok := strings.CutPrefix(word, "file:"); ok {

@@ -52,7 +52,8 @@ func (o *Options) secretFiles() []string {
 	return []string{o.keyFile, o.identity.file, o.tokenFile, o.rpc.keyFile, o.on.keyFile}
 }
 
-// warnOfOpenSecrets warns of secret files that all users may read. That is no error, because the directory may keep other users out.
+// warnOfOpenSecrets warns of secret files that all users may read. It is only a warning, because
+// the directory's permissions may keep other users out.
 func (o *Options) warnOfOpenSecrets(warn warnFunc) {
 	for _, path := range append(o.secretFiles(), o.secretTemplates()...) {
 		if keyfile.OpenToAll(path) {

@@ -23,29 +23,33 @@ type Setting struct {
 	Source string `json:"source"` // flag, default, or the name of a variable or file
 }
 
-// secretFlags are never shown. The address of a webhook is a secret too.
+// secretFlags are the flags whose values are never shown. -on is among them, because the URL of a
+// webhook is a secret.
 var secretFlags = []string{"key", "on", "serf-rpc-key"}
 
-// textFlags take a secret or a path, so a file must not give them false, which would be the text "false".
+// textFlags take a secret or a path, so a file must give them a string. A JSON false, meant as
+// "off", would become the text "false".
 var textFlags = append([]string{"webhook-key-file", "token-file", "identity", "snapshot", "tags-file", "socket"}, keyFlags...)
 
-// protections must not have two values in one file.
+// protections are the security flags. One file must not give any of them two different values.
 var protections = append([]string{"webhook-key-file", "identity", "require-identity", "seal", "plaintext", "lock-keys", "label"}, keyFlags...)
 
-// layers sets flags from the strongest source to the weakest.
+// layers sets the flags from their sources, the strongest first: the command line, then environment
+// variables, then the files of -config.
 type layers struct {
 	o       *Options
 	flags   *flag.FlagSet
-	sources map[string][]string // by flag
-	blanks  map[string]string   // by flag, a file that names it without a value
+	sources map[string][]string // where each flag's values came from
+	blanks  map[string]string   // by flag, a source that gives it an empty value
 }
 
-// Load returns the checked settings: flags over the environment over the files of -config.
+// Load reads and validates the settings. Flags override environment variables, which override the
+// files of -config.
 func Load(args []string, lookupEnv func(string) (string, bool)) (*Options, error) {
 	return load(args, lookupEnv, false)
 }
 
-// LoadAsSerf is Load for a command that is called serf. It has Serf's defaults.
+// LoadAsSerf is like Load, for a command that is invoked as serf. It applies Serf's defaults.
 func LoadAsSerf(args []string, lookupEnv func(string) (string, bool)) (*Options, error) {
 	return load(args, lookupEnv, true)
 }
@@ -109,8 +113,8 @@ func (l layers) readArguments(asSerf bool) error {
 	return nil
 }
 
-// nameSource adds the variable or the file to an error that begins with a flag, because the user
-// may not have typed that flag.
+// nameSource prefixes an error about a flag with the environment variable or file that set the
+// flag.
 func (l layers) nameSource(err error) error {
 	name, _ := cutWord(err.Error())
 	from := l.sources[strings.Trim(name, "-:")]
@@ -172,7 +176,7 @@ func (l layers) set(name string, values []string, source string, overridden bool
 	return nil
 }
 
-// isSingle reports whether f takes one value. A flag for a list is not a flag.Getter.
+// isSingle reports whether f takes one value and not a list. Only such flags implement flag.Getter.
 func isSingle(f *flag.Flag) bool {
 	_, ok := f.Value.(flag.Getter)
 	return ok
@@ -184,15 +188,17 @@ func variableOf(flag string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// notASetting matches the NAME=VALUE of the variables for the other verbs and for handlers, and
-// of those that Kubernetes sets for each Service whose name begins with memberlist.
+// notASetting matches the NAME=VALUE of variables that have our prefix but are not settings of the
+// agent: those for the other subcommands and for handlers, and those that Kubernetes sets for each
+// Service whose name begins with memberlist.
 var notASetting = regexp.MustCompile(`^MEMBERLIST_((AGENT|TOKEN|EVENT)=|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d|PORT=\w+://))`)
 
-// ofInstallation matches the names, without the prefix, by which Dockerfiles and scripts describe what they install.
+// ofInstallation matches variables that Dockerfiles and scripts use to describe what they install,
+// such as MEMBERLIST_VERSION. It is applied to the name without the prefix.
 var ofInstallation = regexp.MustCompile(`^((VERSION|VER|RELEASE|REVISION|COMMIT|GIT|BUILD|IMAGE|PACKAGE|DOWNLOAD|INSTALL|CHECKSUM|SHA\d*(SUM)?)(_\w+)?|URL|REPO|ARCH|OS|PLATFORM|HOME|BIN|BINARY|USER|UID|GID)$`)
 
-// CheckVariables refuses a misspelled variable in environ, because MEMBERLIST_KEYFILE would leave the agent without encryption.
-// fs has the flags of AddFlags.
+// CheckVariables refuses an unknown MEMBERLIST_ variable in environ, because a misspelling such as
+// MEMBERLIST_KEYFILE would leave the agent without encryption. fs must have the flags of AddFlags.
 func CheckVariables(fs *flag.FlagSet, environ []string) error {
 	var known []string
 	fs.VisitAll(func(f *flag.Flag) {
@@ -229,7 +235,7 @@ func (l layers) readEnvironment() (err error) {
 		if isSingle(f) && len(values) > 1 {
 			err = fmt.Errorf("%s takes one line", variable)
 		}
-		if f.Name == "config" && len(values) > 0 { // the files of the flag are added, and win
+		if f.Name == "config" && len(values) > 0 { // both lists are read; the flag's files win
 			l.o.configPaths = append(values, l.o.configPaths...)
 			l.sources[f.Name] = append(l.sources[f.Name], variable)
 			return
@@ -239,7 +245,8 @@ func (l layers) readEnvironment() (err error) {
 	return err
 }
 
-// readFiles reads -config. The last file wins, but the lists of all files add up.
+// readFiles reads the files of -config. For a single value the last file wins, and lists from all
+// files are combined.
 func (l layers) readFiles() error {
 	stronger := maps.Clone(l.sources)
 	files, err := configFiles(l.o.configPaths)
@@ -250,8 +257,12 @@ func (l layers) readFiles() error {
 	for _, path := range slices.Backward(files) {
 		later := l.o.on.texts
 		l.o.on.texts = nil
-		err = cmp.Or(err, l.readFile(path, stronger)) // another file may say what this one is for
-		l.o.on.texts = append(l.o.on.texts, later...) // Serf's handlers run in the order of the files
+		// Keep reading after an error: a file that is read later may name this one as its key or
+		// tags file, and checkConfigDirs then has a better error.
+		err = cmp.Or(err, l.readFile(path, stronger))
+		// The files are read backwards, but handlers must run in the order of the files, as in
+		// Serf.
+		l.o.on.texts = append(l.o.on.texts, later...)
 	}
 	return cmp.Or(l.o.checkConfigDirs(), err)
 }
@@ -277,7 +288,9 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 			return fmt.Errorf("%s: %s cannot be set in a file", path, name)
 		case asksForMDNS(name) && slices.ContainsFunc(values, meansOn):
 			return fmt.Errorf("%s: %s: %w", path, key, errMDNS)
-		case asksForMDNS(name), name == "msgpackusenewtimeformat": // no message has a time
+		// Ignore these keys of Serf. The time format has no effect, because no message contains a
+		// time.
+		case asksForMDNS(name), name == "msgpackusenewtimeformat":
 			continue
 		case f == nil:
 			return fmt.Errorf("%s: unknown key %q%s", path, key, option.Hint("%q", key, l.knownKeys()))
@@ -310,7 +323,7 @@ func (l layers) readFile(path string, stronger map[string][]string) error {
 	return nil
 }
 
-// knownKeys returns the keys that a file may have.
+// knownKeys returns the JSON keys that a file of -config may have.
 func (l layers) knownKeys() []string {
 	known := slices.Sorted(maps.Keys(serfKeys))
 	for _, name := range option.Names(l.flags) {
@@ -324,13 +337,13 @@ func (l layers) isOverridden(f *flag.Flag, values []string, stronger map[string]
 	hasStronger := stronger[f.Name] != nil
 	switchesOn := !hasStronger && option.IsSwitch(f) && slices.Equal(values, []string{"true"})
 	if l.o.serf.merges && (!isSingle(f) || switchesOn) {
-		return false // Serf adds lists up, and keeps a switch on that any file has switched on
+		return false // Serf combines lists, and a boolean stays true if any file sets it
 	}
 	hasItsOneValue := isSingle(f) && l.sources[f.Name] != nil
 	return hasStronger || hasItsOneValue
 }
 
-// isText reports whether a JSON value has neither a boolean nor an object.
+// isText reports whether a JSON value contains neither a boolean nor an object.
 func isText(value any) bool {
 	switch v := value.(type) {
 	case bool, map[string]any:
@@ -341,7 +354,8 @@ func isText(value any) bool {
 	return true
 }
 
-// meansOn reports whether a value, or the name=value of an object's entry, is neither empty nor false.
+// meansOn reports whether a value, or the name=value of an object's entry, is neither empty nor
+// false.
 func meansOn(value string) bool {
 	value = value[strings.Index(value, "=")+1:]
 	return value != "" && value != "false"
@@ -363,7 +377,7 @@ func flagValues(key string, value any) (values []string) {
 	case bool:
 		return []string{strconv.FormatBool(v)}
 	case string:
-		if key != "meta" && key != "" { // a template may have copied the end of a line
+		if key != "meta" && key != "" { // a template may have copied a newline or byte order mark
 			v = strings.Trim(v, "\r\n\ufeff")
 		}
 		return []string{v}

@@ -16,7 +16,8 @@ import (
 
 const levelOff = slog.LevelError + 1
 
-// parseLevel also takes Serf's words trace and err, and a level with an offset, such as info+2.
+// parseLevel parses a log level. It also accepts Serf's names trace and err, and a level with an
+// offset, such as info+2.
 func parseLevel(text string) (slog.Level, error) {
 	level, ok := map[string]slog.Level{
 		"trace": slog.LevelDebug, "debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn,
@@ -28,7 +29,7 @@ func parseLevel(text string) (slog.Level, error) {
 	return level, nil
 }
 
-// openLog makes the log, which goes to standard error or the console, to the taps, and to syslog.
+// openLog creates a.log, which writes to standard error or the console, to logTaps, and to syslog.
 func (a *Agent) openLog() error {
 	errs := newSpool(a.process.Err, func(n int) { a.log.Error("standard error was not read in time", "lost_lines", n) })
 	a.onClose(errs.close)
@@ -66,20 +67,22 @@ func (a *Agent) openLog() error {
 
 const (
 	maxTaps    = 16
-	tapBacklog = 512 // lines that may wait for a client; it misses further ones
+	tapBacklog = 512 // lines that may be queued for a client; further ones are dropped
 )
 
-// logTaps hands the log to clients, each at its own level.
+// logTaps sends the log to the clients that follow it, each at its own level.
 type logTaps struct {
 	mu     sync.Mutex
 	levels map[chan status.Event]slog.Level
 
-	// As under Serf, a new client first gets the last tapBacklog lines, if keep is set.
+	// If keep is set, a new client first gets the last tapBacklog lines, as it does from Serf's
+	// agent.
 	keep   slog.Leveler // the lowest level that is kept even without a client
 	recent []status.Event
 }
 
-// open returns the lines of the log until ctx ends, as events "log" whose Topic is the level. The channel is never closed.
+// open subscribes to the log until ctx ends. Each line is an event "log" whose Topic is the level.
+// The channel is never closed.
 func (t *logTaps) open(ctx context.Context, level slog.Level) (<-chan status.Event, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -138,7 +141,7 @@ func (t *logTaps) send(at time.Time, level slog.Level, text string) {
 	}
 }
 
-// streamLog is POST /v1/agent/log?level=info.
+// streamLog serves POST /v1/agent/log?level=info.
 func (a *Agent) streamLog(r *http.Request, out *httpapi.Sender) error {
 	level, err := parseLevel(cmp.Or(r.URL.Query().Get("level"), "info"))
 	if err != nil {

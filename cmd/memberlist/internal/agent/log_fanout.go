@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// fanout gives each record to those of its handlers that want the level. slog.MultiHandler would need Go 1.26.
+// fanout passes each record to its handlers that are enabled for the level. slog.MultiHandler would
+// need Go 1.26.
 type fanout []slog.Handler
 
 func (f fanout) Enabled(ctx context.Context, level slog.Level) bool {

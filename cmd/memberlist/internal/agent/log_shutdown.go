@@ -7,9 +7,9 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 )
 
-// quietShutdown drops the warning of package serf about a Shutdown without Leave, on which an
-// operator cannot act. The agent skips Leave only if its settings say so, in a rehearsal, or after
-// an error that it reports itself.
+// quietShutdown drops the warning of package serf about a Shutdown without Leave, because an
+// operator cannot act on it. The agent skips Leave only if its settings say so, in a dry run, or
+// after an error that it reports itself.
 type quietShutdown struct{ slog.Handler }
 
 func (h quietShutdown) Handle(ctx context.Context, r slog.Record) error {

@@ -28,13 +28,13 @@ func SerfConfig(list *memberlist.Config, tags map[string]string) *serf.Config {
 	c.Slog = list.Slog
 	c.Logger = list.Logger
 	c.LogOutput = list.LogOutput
-	c.ProtocolVersion = serf.ProtocolVersionMax // as Serf's agent
-	c.LeavePropagateDelay = 0                   // a person waits for the end of Leave
+	c.ProtocolVersion = serf.ProtocolVersionMax // as in Serf's agent
+	c.LeavePropagateDelay = 0                   // a user is waiting for Leave to return
 	c.EnableNameConflictResolution = false      // the operator decides which node stops
 	return c
 }
 
-// createMember sets list, and without -plain also node.
+// createMember starts the member. It sets a.list, and without -plain also a.node.
 func (a *Agent) createMember(in inbox) (err error) {
 	conf := a.o.Config
 	conf.Slog = slog.New(quietShutdown{a.log.Handler()})
@@ -94,7 +94,7 @@ func bindError(err error) error {
 	return fmt.Errorf("-bind: %w; each agent needs a port of its own, on an address of this host", err)
 }
 
-// member returns the highest layer that the agent runs.
+// member returns the Serf node, or the Memberlist if the agent is plain.
 func (a *Agent) member() interface {
 	LeaveContext(context.Context) error
 	Shutdown() error
@@ -105,7 +105,8 @@ func (a *Agent) member() interface {
 	return a.node
 }
 
-// leaveCluster also waits for the line "left", because Shutdown drops the events that are not printed yet.
+// leaveCluster leaves the cluster, and shuts the member down. In between it waits until the event
+// "left" is printed, because Shutdown drops the events that are not printed yet.
 func (a *Agent) leaveCluster() error {
 	ctx, cancel := context.WithTimeout(a.ctx, a.o.leaveTimeout)
 	defer cancel()
@@ -119,10 +120,11 @@ func (a *Agent) leaveCluster() error {
 	return a.member().Shutdown()
 }
 
-// inbox has channels in place of callbacks, because a callback may come before the status.Server exists.
+// inbox passes the member's events to eventLoop. It uses channels, because a callback could run
+// before the status.Server exists.
 type inbox struct {
 	events    chan serf.Event
-	conflicts chan status.Event // drops when it is full; a conflict that lasts is reported again
+	conflicts chan status.Event // drops when full; a lasting conflict is reported again
 }
 
 // NotifyConflict implements memberlist.ConflictDelegate.
@@ -137,7 +139,7 @@ func (in inbox) conflict(name, listed, other string) {
 	}
 }
 
-// conflictInterval is the shortest time between two events about the same conflict.
+// conflictInterval is the shortest time between two events about the same name conflict.
 const conflictInterval = 5 * time.Minute
 
 // eventLoop reads the inbox until the agent stops.
@@ -159,8 +161,8 @@ func (a *Agent) eventLoop(in inbox) {
 	}
 }
 
-// handleSerfEvent gets every event of package serf, in order. It must not wait. The status.Server
-// publishes joins, leaves and failures by itself.
+// handleSerfEvent gets every event of package serf, in order. It must not block. It does not
+// publish joins, leaves and failures, because the status.Server does that itself.
 func (a *Agent) handleSerfEvent(e serf.Event) {
 	if a.o.serf.invokedAsSerf {
 		a.log.Info("Received event: " + e.String())
@@ -171,7 +173,9 @@ func (a *Agent) handleSerfEvent(e serf.Event) {
 	case serf.MemberEvent:
 		if prune := e.Type == serf.EventMemberReap; prune || e.Type == serf.EventMemberLeave {
 			for _, m := range e.Members {
-				if !a.server.Forget(m.Name, prune) { // the Server may learn a moment later that the member is gone
+				// Retry once, because the status.Server may learn a moment later that the member is
+				// gone.
+				if !a.server.Forget(m.Name, prune) {
 					time.AfterFunc(100*time.Millisecond, func() { a.server.Forget(m.Name, prune) })
 				}
 			}
@@ -183,16 +187,16 @@ func (a *Agent) handleSerfEvent(e serf.Event) {
 	}
 }
 
-// uptimeQuery is the query that every agent answers by itself, unless it is called serf.
+// uptimeQuery is the query that every agent answers by itself, unless it is invoked as serf.
 const uptimeQuery = "uptime"
 
 func (a *Agent) handleQuery(q *serf.Query) {
 	if q.Name != uptimeQuery {
-		a.lastQuery.Store(q) // before the line is printed, because a program may answer it at once
+		a.lastQuery.Store(q) // before the query is printed, because a program may answer at once
 	}
 	a.server.Publish(messageEvent("query", q.SourceNode(), q.Name, q.Payload))
 	if q.Name == uptimeQuery && !a.o.serf.invokedAsSerf && !a.isHandled(q) {
-		// After an error, the member that asks reports this one as missing.
+		// If Respond fails, the asking member reports this one as missing.
 		q.Respond([]byte(human.Duration(time.Since(a.started))))
 	}
 }

@@ -13,10 +13,11 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// rotateByFile is the advice for a cluster in which a member takes no key requests.
+// rotateByFile is the advice for a cluster in which some member refuses remote changes of its keys.
 const rotateByFile = `rotate by file: edit the key file of each member, and run "reload" there. A member with -lock-keys or KeyManagers refuses key requests`
 
-// nextKeyStep returns the next step of a rotation, in sentences. all also has the keys that only other members have.
+// nextKeyStep returns advice on the next step of a key rotation. readiness has only this agent's
+// keys; all also has those of other members.
 func (a *Agent) nextKeyStep(readiness *memberlist.Readiness, all *Keys) (lines []string) {
 	var unsaved, locked []string
 	for _, name := range slices.Sorted(maps.Keys(all.Problems)) {
@@ -55,8 +56,8 @@ func (a *Agent) nextKeyStep(readiness *memberlist.Readiness, all *Keys) (lines [
 	return lines
 }
 
-// awaitsJoin reports whether this agent has never had another member, although it has other seeds than itself or has
-// tried to join.
+// awaitsJoin reports whether this agent is still waiting for its first join: it has never had
+// another member, although it has seeds other than itself or has tried to join.
 func (a *Agent) awaitsJoin() bool {
 	node := layer.Of(a.list).Joiner
 	if node.HasJoined() || a.list.NumMembers() > 1 {
@@ -67,8 +68,9 @@ func (a *Agent) awaitsJoin() bool {
 	return hasTried && mayHaveOthers
 }
 
-// wantedKey returns the key that was last added or chosen as the primary key, so that the advice follows a rollback.
-// known is false if neither has happened since the agent's start.
+// wantedKey returns the key that the rotation is moving to: the one that was last added or made the
+// primary key. So the advice also follows a rollback. known is false if neither has happened since
+// the agent's start.
 func (a *Agent) wantedKey(r *memberlist.Readiness) (wanted memberlist.KeyReadiness, known bool) {
 	last := a.started
 	for _, u := range a.o.Config.Keyring.Usage() {
@@ -82,7 +84,8 @@ func (a *Agent) wantedKey(r *memberlist.Readiness) (wanted memberlist.KeyReadine
 	return wanted, known
 }
 
-// stepTowards returns the next safe step that makes key the only one. r has at least two keys, and no silent member.
+// stepTowards returns the next safe step towards making key the only key. r must have at least two
+// keys, and no silent member.
 func stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness, byFile bool) string {
 	how := func(action, inFiles string) string {
 		if byFile {
@@ -107,7 +110,7 @@ func stepTowards(key memberlist.KeyReadiness, r *memberlist.Readiness, byFile bo
 	return fmt.Sprintf("remove %s everywhere: %s", others[0], how("remove "+others[0], "delete it from the key files"))
 }
 
-// nextPlaintextStep says how the move from plaintext to encryption goes on.
+// nextPlaintextStep returns advice on the next step from plaintext to encryption.
 func nextPlaintextStep(r *memberlist.Readiness) string {
 	switch lacking := slices.Concat(r.Silent, r.Keys[0].Missing); {
 	case len(lacking) > 0:
@@ -118,7 +121,8 @@ func nextPlaintextStep(r *memberlist.Readiness) string {
 	return "All members are ready for -plaintext refuse."
 }
 
-// nextSealStep says how the move to SealRequired goes on. Members announce SealPreferred and SealRequired alike.
+// nextSealStep returns the next step towards SealRequired. Other members advertise SealPreferred
+// and SealRequired alike.
 func nextSealStep(own memberlist.SealPolicy, r *memberlist.Readiness, members int) string {
 	switch old := human.Names(r.OldSealing); {
 	case len(r.OldSealing) == members:
@@ -133,7 +137,8 @@ func nextSealStep(own memberlist.SealPolicy, r *memberlist.Readiness, members in
 	return "This agent refuses replayed packets. Each other member needs -seal required too."
 }
 
-// authoritiesInUse says whose certificates come from which authority, while there are several. Each sentence begins with a blank.
+// authoritiesInUse says which authority has certified which members, if there are several. Each
+// sentence begins with a space.
 func authoritiesInUse(r *memberlist.Readiness) (text string) {
 	if len(r.Authorities) < 2 {
 		return ""

@@ -23,29 +23,29 @@ type Options struct {
 	args        []string // on SIGHUP, args and lookupEnv go to Load again
 	lookupEnv   func(string) (string, bool)
 	configPaths option.Repeated
-	configFiles []string // of configPaths
-	ignored     []string // the arguments that are no flags
-	warnings    []string // of reading the settings
+	configFiles []string // the files that configPaths expands to
+	ignored     []string // command-line words that belong to no flag
+	warnings    []string // collected while the settings are read
 
 	name         string
 	bind         string
 	advertise    string
 	join         seedsFlag
-	seeds        seeds.Source // of join
-	startSeeds   seeds.Source // of -start-join
+	seeds        seeds.Source // parsed from -join
+	startSeeds   seeds.Source // parsed from -start-join
 	joinOnce     bool
 	key, keyFile string
-	keyVersion   string // changes with -key, and whenever -key-file is written; it holds the keys
+	keyVersion   string // secret; changes with -key, and whenever -key-file is written
 	seal         memberlist.SealPolicy
 	plaintext    string
 	lockKeys     bool
 	label        string
 	tags         Tags
 	savedTags    tagFiles
-	plain        bool // config sets it for -meta too
-	followed     bool // plain is set because the cluster is plain; see follow.go
+	plain        bool // set by -plain or -meta
+	followed     bool // the agent has restarted as a plain one to join a plain cluster
 	meta         string
-	events       string // empty unless it is given
+	events       string // empty unless -events is given
 	log          string
 	stdin        bool
 	hidePayloads bool
@@ -59,9 +59,9 @@ type Options struct {
 	rpc       rpcOptions
 	serf      serfOptions
 
-	level               slog.Level // of log
+	level               slog.Level // parsed from -log
 	socket, socketGroup string
-	gid                 int // of socketGroup
+	gid                 int // parsed from -socket-group
 	http, tokenFile     string
 	httpHosts           listFlag
 	mapMode, group      string
@@ -79,7 +79,8 @@ func (l *listFlag) Set(text string) error {
 	return nil
 }
 
-// seedsFlag is a listFlag that leaves spaces to seeds.Parse, because the path behind file: may have some.
+// seedsFlag is like listFlag, but does not split a value that contains file:, because the path may
+// have spaces. seeds.Parse splits it later.
 type seedsFlag []string
 
 func (s *seedsFlag) String() string { return strings.Join(*s, ",") }

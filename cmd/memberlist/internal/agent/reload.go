@@ -14,7 +14,7 @@ import (
 
 // reloads passes the requests for a reload to the goroutine of Wait.
 type reloads struct {
-	asked   chan chan<- reloadResult // a client waits there for the result
+	asked   chan chan<- reloadResult // a client sends a channel for the result
 	failure atomic.Pointer[string]   // nil unless the last reload has failed
 	seeds   liveSeeds
 }
@@ -38,13 +38,13 @@ func (r *reloads) serve(request *http.Request) (any, error) {
 }
 
 type reloadResult struct {
-	waiting []string // the changed flags that take a restart
-	unsaved error    // as in tagChange
+	waiting []string // the changed flags that need a restart
+	unsaved error    // why the new tags could not be saved to -tags-file
 	err     error
 }
 
-// reload is what SIGHUP does. Wrong settings change nothing, because Load and SetSealPolicy refuse them before
-// the first change.
+// reload reads the settings again and applies them. Invalid settings change nothing, because Load
+// and SetSealPolicy refuse them before the first change.
 func (a *Agent) reload() (result reloadResult) {
 	next, err := load(a.o.args, a.o.lookupEnv, a.o.serf.invokedAsSerf)
 	if err != nil {
@@ -66,7 +66,9 @@ func (a *Agent) reload() (result reloadResult) {
 	if err := a.reloadKeys(before, next); err != nil {
 		return reloadResult{err: err}
 	}
-	if !a.o.plain { // after the keys, because this can take seconds, in which a member may change the keys
+	// Change the tags after the keys. Spreading tags can take seconds, and reloadKeys must not
+	// overwrite a key change that another member makes in that time.
+	if !a.o.plain {
 		changed, err := a.tags.reconfigure(a.ctx, next.tags)
 		if err != nil {
 			return reloadResult{err: err}
@@ -81,19 +83,21 @@ func (a *Agent) reload() (result reloadResult) {
 	return result
 }
 
-// checkReloadable refuses the settings that this agent cannot take while it runs.
+// checkReloadable refuses changed settings that a running agent cannot apply.
 func (a *Agent) checkReloadable(next *Options) error {
 	switchesKey := (next.key == "") != (a.o.key == "")
 	if next.plain != a.o.plain || next.keyFile != a.o.keyFile || switchesKey {
 		return errors.New("switching -plain or encryption on or off, or to another -key-file, takes a restart")
 	}
-	if next.plaintext != a.o.plaintext || next.lockKeys != a.o.lockKeys { // after "reloaded" the operator would rely on them
+	// A warning is not enough for these security settings: after "reloaded" the operator would rely
+	// on them.
+	if next.plaintext != a.o.plaintext || next.lockKeys != a.o.lockKeys {
 		return errors.New("a change of -plaintext or -lock-keys takes a restart")
 	}
 	if a.o.plain {
 		return nil
 	}
-	// Only this goroutine changes the configured tags.
+	// a.tags.configured is read without the lock, because only this goroutine changes it.
 	if size := rebase(a.node.LocalMember().Tags, a.tags.configured, next.tags).size(); size > memberlist.MetaMaxSize {
 		return fmt.Errorf("-tag: with those that the subcommand tags has set, the tags take %d bytes, and may take %d", size, memberlist.MetaMaxSize)
 	}
@@ -102,11 +106,14 @@ func (a *Agent) checkReloadable(next *Options) error {
 
 // reloadKeys puts the keys of next into the keyring, if they have changed since the last load.
 func (a *Agent) reloadKeys(before, next *Options) error {
-	// The same -key as before, or a file that the agent could not write, must not undo a rotation.
+	// Leave the keyring alone if -key or -key-file is unchanged. They may still have the keys from
+	// before a rotation, for example if the agent could not write the file.
 	if next.keyVersion == before.keyVersion {
 		return nil
 	}
-	if next.serf.invokedAsSerf { // Serf's users write the key for the next start, and reload for other reasons
+	// Serf's agent reloads no keys, so its users write the key for the next start into the
+	// settings, and may reload for other reasons before then.
+	if next.serf.invokedAsSerf {
 		a.log.Info("the keys in the settings count from the next start on")
 		return nil
 	}
@@ -118,10 +125,11 @@ func (a *Agent) reloadKeys(before, next *Options) error {
 	return nil
 }
 
-// warnOfRestart logs and returns the changed flags that take a restart.
+// warnOfRestart logs and returns the changed flags that need a restart.
 func (a *Agent) warnOfRestart(next *Options) (waiting []string) {
 	token, _ := readSecret("token-file", a.o.tokenFile)
-	secretChanged := map[string]bool{ // a Setting hides a secret, and has only the path of a file
+	// Compare these secrets directly, because a Setting has only "(hidden)" or a file's path.
+	secretChanged := map[string]bool{
 		"serf-rpc-key": next.rpc.authKey != a.o.rpc.authKey,
 		"token-file":   a.o.tokenFile != "" && a.token != "" && string(token) != a.token,
 	}
@@ -142,5 +150,5 @@ func keyIDs(ring *memberlist.Keyring) (ids []memberlist.KeyID) {
 	return ids
 }
 
-// reloaded are the flags that reload puts into effect.
+// reloaded lists the flags that reload applies.
 var reloaded = []string{"join", "key", "log", "tag", "on", "on-timeout", "seal", "webhook-key-file"}

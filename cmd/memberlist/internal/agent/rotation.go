@@ -25,22 +25,27 @@ import (
 // KeysRequest is the body of POST /v1/agent/keys.
 type KeysRequest struct {
 	Action string `json:"action"` // list (the default), install, use or remove
-	Key    string `json:"key"`    // a key, or the id of a key that some member has
+	Key    string `json:"key"`    // a key, or the id of an installed key
 	Force  bool   `json:"force"`  // go on even if that may cut members off
 }
 
 // Keys says which keys the members have after a KeysRequest.
 type Keys struct {
-	Members   int               `json:"members"`
-	Keys      []KeyCount        `json:"keys"`           // those of this agent first, beginning with its primary key
-	Lost      []string          `json:"lost,omitempty"` // failed members, which may return with old keys
-	Left      []string          `json:"left,omitempty"` // members that have left, and may do so too
-	Next      []string          `json:"next"`           // the next safe step of a rotation, in sentences
-	Seal      Seal              `json:"seal"`
-	Plaintext string            `json:"plaintext,omitempty"` // the next step of the move to -plaintext refuse
-	Identity  string            `json:"identity,omitempty"`  // the next step of the move to -require-identity
-	Problems  map[string]string `json:"problems,omitempty"`  // by member
-	Warning   string            `json:"warning,omitempty"`
+	Members int `json:"members"`
+	// Keys has this agent's keys first, beginning with its primary key.
+	Keys []KeyCount `json:"keys"`
+	// Lost has the failed members, and Left those that have left. Both may return with old keys.
+	Lost []string `json:"lost,omitempty"`
+	Left []string `json:"left,omitempty"`
+	// Next is the advice on the next safe step of a rotation.
+	Next []string `json:"next"`
+	Seal Seal     `json:"seal"`
+	// Plaintext is the advice on the next step towards -plaintext refuse.
+	Plaintext string `json:"plaintext,omitempty"`
+	// Identity is the advice on the next step towards -require-identity.
+	Identity string            `json:"identity,omitempty"`
+	Problems map[string]string `json:"problems,omitempty"` // by member
+	Warning  string            `json:"warning,omitempty"`
 }
 
 // KeyCount says how many members accept a key, and how many encrypt with it.
@@ -51,11 +56,12 @@ type KeyCount struct {
 	Missing   []string `json:"missing,omitempty"` // known only for the keys of this agent
 }
 
-// Seal says how far the move to memberlist.SealRequired is.
+// Seal reports the progress towards memberlist.SealRequired (replay protection).
 type Seal struct {
-	Policy memberlist.SealPolicy `json:"policy"`        // of this agent
-	Old    []string              `json:"old,omitempty"` // see memberlist.Readiness.OldSealing
-	Next   string                `json:"next"`
+	Policy memberlist.SealPolicy `json:"policy"` // of this agent
+	// Old has the members that use SealCompatible, or do not know encryption version 2.
+	Old  []string `json:"old,omitempty"`
+	Next string   `json:"next"`
 }
 
 // keyID takes a key in base64 and returns its id, or "invalid" for other text.
@@ -72,13 +78,15 @@ func keyID(key string) string {
 // several agents may take them at once with the same keys.
 //
 // An agent that has not joined its seeds refuses a step. Force overrides that, for example to give
-// it the key of the others. A forced step can lock the agent out, and reaches the others if the
-// agent joins within a minute. An agent without seeds takes itself for the whole cluster after a
-// restart, so its steps succeed without reaching anybody.
+// the agent the key of the other members. A forced step can lock the agent out, and it still
+// reaches the other members if the agent joins within a minute. After a restart, an agent without
+// seeds assumes that it is the whole cluster, so its steps succeed without reaching any other
+// member.
 //
-// A step rewrites each member's key file without its comments. A reload at that moment can undo it.
+// A step rewrites each member's key file, and drops the comments in it. A reload at the same moment
+// can undo the step.
 func (a *Agent) serveKeys(ctx context.Context, request KeysRequest) (any, error) {
-	if !a.o.Config.EncryptionEnabled() { // the key would travel in the clear
+	if !a.o.Config.EncryptionEnabled() { // a new key would be sent unencrypted
 		return nil, httpapi.Errorf(http.StatusConflict, "this agent does not encrypt; make a key with keygen, and restart the agents one by one with -key-file and -plaintext send")
 	}
 	all := Keys{Problems: map[string]string{}}
@@ -96,15 +104,17 @@ func (a *Agent) serveKeys(ctx context.Context, request KeysRequest) (any, error)
 		}
 		changed, err := a.changeKey(ctx, request)
 		if errors.Is(err, errKeyIsGone) {
-			// A file that could not be written may still have the key. Installing the key in use changes no
-			// keyring, and makes each member write its file.
+			// The key is in no keyring, but may still be in a key file that could not be written
+			// earlier. Installing the primary key again changes no keyring, and makes each member
+			// rewrite its file.
 			all.Warning = "no member has a key with this id, so nothing was removed; the members have only written their key files anew"
 			changed, err = a.node.KeyManager().InstallKeyContext(ctx, base64.StdEncoding.EncodeToString(a.o.Config.Keyring.GetPrimaryKey()), nil)
 		}
 		if changed == nil || changed.NumNodes == 0 {
 			return nil, err
 		}
-		maps.DeleteFunc(changed.Messages, func(_, text string) bool { return text == keyfile.NotAsked }) // see Lost and Left
+		// Drop the messages about absent members, because Lost and Left already list those.
+		maps.DeleteFunc(changed.Messages, func(_, text string) bool { return text == keyfile.NotAsked })
 		all.Problems = changed.Messages
 		if a.o.keyFile == "" && all.Warning == "" {
 			all.Warning = "this agent has -key, so a restart undoes the change; use -key-file"
@@ -115,7 +125,7 @@ func (a *Agent) serveKeys(ctx context.Context, request KeysRequest) (any, error)
 		return nil, err
 	}
 	all.count(ready)
-	absent := a.absentMembers() // without those that "forget -prune" has removed
+	absent := a.absentMembers() // excludes those that "forget -prune" has removed
 	all.Left = slices.DeleteFunc(ready.Left, func(name string) bool {
 		_, listed := absent[name]
 		return !listed
@@ -138,13 +148,13 @@ func (a *Agent) serveKeys(ctx context.Context, request KeysRequest) (any, error)
 	return all, nil
 }
 
-// count adds the keys of this agent.
+// count adds the members, and the keys that this agent has.
 func (all *Keys) count(r *memberlist.Readiness) {
 	answered := slices.Clone(r.Plaintext)
 	for _, k := range r.Keys {
 		answered = append(answered, k.Using...)
 	}
-	slices.Sort(answered) // a member that has changed its primary key meanwhile is there twice
+	slices.Sort(answered) // a member that has just changed its primary key may appear twice
 	n := len(slices.Compact(answered))
 	all.Members = n + len(r.Silent)
 	all.Lost = r.Lost
@@ -156,7 +166,8 @@ func (all *Keys) count(r *memberlist.Readiness) {
 	}
 }
 
-// addOthers adds the keys that only other members have, which pings cannot find.
+// addOthers adds the keys that only other members have. Readiness cannot find these, because it
+// pings only with this agent's keys.
 func (all *Keys) addOthers(listed *serf.KeyResponse) {
 	for name, text := range listed.Messages {
 		if !strings.HasPrefix(text, keyfile.Truncated) {
@@ -199,7 +210,7 @@ func (a *Agent) changeKey(ctx context.Context, r KeysRequest) (*serf.KeyResponse
 		change = manager.UseKeyContext
 	case "remove":
 		change, check = manager.RemoveKeyContext, manager.CheckRemoveKey
-	default: // the error does not quote the action, because it may be a key in the wrong place
+	default: // the error does not quote the action, because it may be a misplaced key
 		return nil, badRequest(errors.New("the action must be list, install, use or remove"))
 	}
 	key, err := a.findKey(ctx, r)
@@ -226,7 +237,7 @@ func adviceOnRefusal(refusal error, action string) string {
 
 // findKey takes a key or the id of an installed key, and returns the key in base64.
 func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
-	items := usertext.Items(usertext.CutComments(r.Key)) // it may be a whole key file
+	items := usertext.Items(usertext.CutComments(r.Key)) // the text may be a whole key file
 	if len(items) == 1 {
 		r.Key = items[0].Text
 	}
@@ -234,7 +245,7 @@ func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
 	if err == nil {
 		return base64.StdEncoding.EncodeToString(secret), nil
 	}
-	if len(items) > 1 { // only now, because one key in base64 may have several lines
+	if len(items) > 1 { // checked after ParseKey, because one base64 key may span several lines
 		return "", badRequest(fmt.Errorf("that is %d words or keys; give one key, or the id of an installed key", len(items)))
 	}
 	for _, own := range a.o.Config.Keyring.GetKeys() {
@@ -257,7 +268,8 @@ func (a *Agent) findKey(ctx context.Context, r KeysRequest) (string, error) {
 	return "", badRequest(fmt.Errorf("that is not the id of an installed key, and %w", err))
 }
 
-// absentMembers returns the members that have failed or left, and since when. A hidden member is not absent.
+// absentMembers returns the members that have failed or left, and since when. It leaves out members
+// that still run, but are hidden because they flap or lose packets.
 func (a *Agent) absentMembers() map[string]time.Time {
 	since := map[string]time.Time{}
 	for _, m := range a.server.Members() {

@@ -18,7 +18,7 @@ import (
 // rpcOptions are the flags for Serf's RPC.
 type rpcOptions struct {
 	addr, key, keyFile string
-	authKey            string // key, or what keyFile holds
+	authKey            string // key, or the contents of keyFile
 	open               bool   // other hosts can connect without a key
 }
 
@@ -50,7 +50,7 @@ func (o *rpcOptions) check(plain, asSerf bool) error {
 	return nil
 }
 
-// listenRPC returns nil without -serf-rpc.
+// listenRPC opens the port of -serf-rpc. It returns nil without that flag.
 func (a *Agent) listenRPC() (net.Listener, error) {
 	if a.o.rpc.addr == "" {
 		return nil, nil
@@ -74,12 +74,14 @@ func (a *Agent) serveRPC(l net.Listener) {
 		OpenLog: func(ctx context.Context, word string) (<-chan status.Event, error) {
 			level, err := parseLevel(word)
 			if err != nil {
-				return nil, fmt.Errorf("%s: %.40s", "Unknown log level", strings.ToUpper(word)) // in Serf's words
+				// The wording must match that of Serf's agent.
+				return nil, fmt.Errorf("%s: %.40s", "Unknown log level", strings.ToUpper(word))
 			}
 			return a.taps.open(ctx, level)
 		},
 	}
-	if a.o.serf.invokedAsSerf { // under its own name the agent shows no handlers, because they may hold secrets
+	// Handlers may contain secrets, so "stats" lists them only when the command is invoked as serf.
+	if a.o.serf.invokedAsSerf {
 		a.rpc.Handlers = func() []hooks.Handler { return a.current.Load().on.Handlers }
 	}
 	if l != nil {

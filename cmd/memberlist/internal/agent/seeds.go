@@ -12,14 +12,14 @@ import (
 	"github.com/swimguard/memberlist/internal/resolve"
 )
 
-// liveSeeds is -join, which a reload can change.
+// liveSeeds tracks the seeds of -join, which a reload can change.
 type liveSeeds struct {
-	changed    chan struct{} // has a value after such a reload
+	changed    chan struct{} // signalled when a reload changes -join
 	unreadable atomic.Bool   // the last call of currentSeeds may have missed addresses
 
-	// These belong to joinLoop.
-	flag  seedsFlag // as at the last call of currentSeeds
-	named []string  // the addresses that flag has last stood for
+	// Only joinLoop uses these.
+	flag  seedsFlag // -join at the last call of currentSeeds
+	named []string  // the last non-empty list of addresses that -join resolved to
 }
 
 func (s *liveSeeds) signalChange() {
@@ -31,11 +31,12 @@ func (s *liveSeeds) signalChange() {
 
 func (a *Agent) hasSeeds() bool { return len(a.current.Load().join) > 0 }
 
-// seedSource returns the source of -join. While one of its parts is slow, the others are joined.
+// seedSource returns the source of the addresses of -join. While one lookup is slow, the addresses
+// that are already known can be joined.
 func (a *Agent) seedSource() resolve.Source { return resolve.Independent(a.currentSeeds) }
 
-// currentSeeds returns the addresses of -join. It ends the search at the addresses that a reload has taken out, because
-// they may belong to another cluster.
+// currentSeeds returns the addresses of -join. It also makes the member stop trying the addresses
+// that a reload has removed, because they may belong to another cluster.
 func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
 	o := a.current.Load()
 	s := &a.reloads.seeds
@@ -49,7 +50,7 @@ func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
 	if !slices.Equal(s.flag, o.join) {
 		if err != nil && s.named != nil {
 			a.log.Warn("cannot read the addresses to join", "err", err)
-			err = nil // after an error, seeds.Follow would keep the former addresses
+			err = nil // with an error, seeds.Follow would keep the old addresses
 		}
 		for _, addr := range s.named {
 			if !slices.Contains(addrs, addr) {
@@ -64,7 +65,8 @@ func (a *Agent) currentSeeds(ctx context.Context) ([]string, error) {
 	return addrs, err
 }
 
-// awaitSeeds waits for a change of -join, or for timeout, which may be nil. It returns false if the agent ends.
+// awaitSeeds waits for a change of -join, or for timeout, which may be nil. It returns false if the
+// agent ends.
 func (a *Agent) awaitSeeds(timeout <-chan time.Time) bool {
 	select {
 	case <-a.reloads.seeds.changed:

@@ -15,20 +15,21 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// serfFlags has our flag for each flag of Serf's agent that has another name.
+// serfFlags maps the flags of Serf's agent to ours, where the names differ.
 var serfFlags = map[string]string{
 	"node": "name", "role": "tag", "encrypt": "key", "keyring-file": "key-file", "log-level": "log", "retry-join": "join",
 	"broadcast-timeout": "leave-timeout", "event-handler": "on", "rpc-addr": "serf-rpc", "config-file": "config", "config-dir": "config",
 }
 
-// serfKeys has the flag, ours or Serf's, for each key of Serf's files that is not spelled like one.
+// serfKeys maps keys of Serf's configuration files to flags (ours or Serf's), where the key is not
+// spelled like the flag.
 var serfKeys = map[string]string{
 	"node_name": "node", "tags": "tag", "encrypt_key": "encrypt", "start_join": "join", "event_handlers": "event-handler",
 	"rpc_auth": "serf-rpc-key", "interface": "iface", "replay_on_join": "replay", "snapshot_path": "snapshot",
 	"rejoin_after_leave": "rejoin", "retry_max_attempts": "retry-max", "enable_syslog": "syslog",
 }
 
-// serfDefaults are the defaults that differ under the name serf.
+// serfDefaults are the defaults that differ when the command is invoked as serf.
 var serfDefaults = map[string]string{
 	"serf-rpc": "127.0.0.1:7373", "log": "info", "leave-on-terminate": "false", "disable-name-resolution": "false", "retry-interval": "30s",
 }
@@ -37,16 +38,20 @@ var errMDNS = errors.New("this agent has no mDNS; name some members with -retry-
 
 func asksForMDNS(name string) bool { return name == "discover" || strings.HasPrefix(name, "mdns") }
 
-// dialect says how far the command line is that of Serf.
+// dialect says which of Serf's conventions apply to the command line and the files.
 type dialect struct {
-	invokedAsSerf bool   // the command is called serf
-	merges        bool   // lists of flags and files add up, and an empty value replaces no other one
-	role          string // the strongest -role, which with merges wins over any tag of that name
+	invokedAsSerf bool // the command's name is serf
+	// merges selects Serf's rules for combining sources: lists from flags and files are combined,
+	// and an empty value overrides nothing.
+	merges bool
+	// role is the -role from the strongest source. With merges, it overrides a tag named role.
+	role string
 
-	skipped []string // the directories of -config-dir that have no settings
+	skipped []string // the directories of -config-dir that have no *.json file
 }
 
-// addSerfNames is for help, completion and hints. translate replaces these flags before they are parsed.
+// addSerfNames adds Serf's flag names to fs, only so that help, completion and hints know them.
+// translate replaces these flags before they are parsed.
 func addSerfNames(fs *flag.FlagSet) {
 	for name, own := range serfFlags {
 		fs.String(name, "", "Serf's name for -"+own)
@@ -55,7 +60,7 @@ func addSerfNames(fs *flag.FlagSet) {
 	fs.Lookup("event-handler").Usage += ", with Serf's events and a shell: `[events=]command`"
 }
 
-// ownFlag returns our flag for a flag of either kind.
+// ownFlag returns our name for a flag that is given by our name or by Serf's.
 func (d dialect) ownFlag(name string) string {
 	if d.invokedAsSerf && name == "join" {
 		return "start-join"
@@ -63,7 +68,7 @@ func (d dialect) ownFlag(name string) string {
 	return cmp.Or(serfFlags[name], name)
 }
 
-// ownValue returns what the ownFlag of name gets for value.
+// ownValue converts a value of the flag name into one for ownFlag(name).
 func (d *dialect) ownValue(name, value string) string {
 	switch name {
 	case "role":
@@ -77,11 +82,13 @@ func (d *dialect) ownValue(name, value string) string {
 
 var serfTimes = []string{"leave-timeout", "retry-interval", "reconnect-interval", "reconnect-timeout", "tombstone-timeout"}
 
-// isUnset reports whether Serf takes a value for none. An empty key is left to checkBlanks.
+// isUnset reports whether Serf's rules treat a value, such as "" or 0, as not given. checkBlanks
+// handles an empty key.
 func (d dialect) isUnset(name, value string) bool {
 	own := d.ownFlag(name)
 	span, err := time.ParseDuration(value)
-	isJoin := d.invokedAsSerf && (own == "start-join" || own == "join") // Serf fails to join the empty address
+	// An empty address is not "unset": Serf tries to join it, and fails.
+	isJoin := d.invokedAsSerf && (own == "start-join" || own == "join")
 	emptyCounts := own == "config" || isJoin || slices.Contains(keyFlags, own)
 	isNumber := own == "protocol" || own == "retry-max" || strings.HasSuffix(own, "-size-limit")
 	noText := value == "" && !emptyCounts
@@ -91,11 +98,12 @@ func (d dialect) isUnset(name, value string) bool {
 	return d.merges && isZero
 }
 
-// translate returns args with our names in place of Serf's, and sets the tags. It leaves most mistakes to option.Parse.
+// translate returns args with our flag names in place of Serf's. It takes the tags out, and sets
+// them in fs. It leaves most mistakes for option.Parse to report.
 func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, err error) {
 	d.merges = d.invokedAsSerf || slices.ContainsFunc(args, regexp.MustCompile(`^--?(config-(file|dir)|event-handler|retry-join)(=|$)`).MatchString)
 	var tags []string
-	hasEnded := false // by --
+	hasEnded := false // whether "--" has ended the flags
 	for i := 0; i < len(args); i++ {
 		name, value, hasValue := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
 		hasEnded = hasEnded || args[i] == "--"
@@ -134,8 +142,8 @@ func (d *dialect) translate(fs *flag.FlagSet, args []string) (words []string, er
 	return words, err
 }
 
-// translateFlag returns a flag and its value as one word with our name. The word is empty for a
-// flag that is left out, and for a tag, which is added to tags.
+// translateFlag returns a flag and its value as one word, -name=value, with our name. The word is
+// empty for a flag that is left out, and for a tag, which is added to tags.
 func (d *dialect) translateFlag(name, value string, tags *[]string) (word string) {
 	if name == "role" && value != "" {
 		d.role = "" // the last flag wins
@@ -146,7 +154,8 @@ func (d *dialect) translateFlag(name, value string, tags *[]string) (word string
 	switch {
 	case d.isUnset(name, value):
 		return ""
-	case isSerfsConfig && hasNoConfigFiles(value): // as Debian's package of Serf installs it
+	// Skip a directory without settings, because Debian's package of Serf installs one.
+	case isSerfsConfig && hasNoConfigFiles(value):
 		d.skipped = append(d.skipped, value)
 		return ""
 	case own == "tag":
@@ -156,7 +165,8 @@ func (d *dialect) translateFlag(name, value string, tags *[]string) (word string
 	return "-" + own + "=" + text
 }
 
-// addTag appends a key=value. Under Serf the last value of a tag wins.
+// addTag appends a key=value to tags. When the command is invoked as serf, it replaces an earlier
+// tag with the same key.
 func (d *dialect) addTag(tags []string, tag string) []string {
 	if d.invokedAsSerf {
 		key, _, _ := strings.Cut(tag, "=")
@@ -165,7 +175,7 @@ func (d *dialect) addTag(tags []string, tag string) []string {
 	return append(tags, tag)
 }
 
-// cleanTag is usertext.Value, but keeps the spaces at the end of a tag's value.
+// cleanTag is like usertext.Value, but keeps the spaces at the end of a tag's value.
 func cleanTag(text string) string {
 	text = strings.TrimRight(text, "\r\n")
 	if clean := usertext.Value(text); clean != usertext.Trim(text) {
@@ -179,7 +189,7 @@ var flagInText = regexp.MustCompile(`(^|\s)-[a-z-]+`)
 // InSerfsWords returns the text of an error in one line, with Serf's names for the flags in it.
 func InSerfsWords(err error) string {
 	text := strings.Join(strings.Fields(err.Error()), " ")
-	if errors.Is(err, option.ErrUnknown) { // it quotes the flag as the user has typed it
+	if errors.Is(err, option.ErrUnknown) { // this error quotes the flag as the user typed it
 		return text
 	}
 	return withSerfsFlags(text)
@@ -197,7 +207,8 @@ func withSerfsFlags(text string) string {
 	})
 }
 
-// DescribeFlags adds the agent's flags to fs. They take any value, because only Load knows what a value means.
+// DescribeFlags adds the agent's flags to fs. They take any value, because only Load knows what a
+// value means.
 func DescribeFlags(fs *flag.FlagSet) {
 	new(Options).AddFlags(fs)
 	fs.String("discover", "", "refused, as are Serf's other flags for mDNS")

@@ -12,7 +12,7 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// serfOptions are the settings that have come from Serf's agent, under Serf's names.
+// serfOptions are the settings that this agent has taken over from Serf's agent.
 type serfOptions struct {
 	dialect
 	startJoin                            seedsFlag
@@ -21,7 +21,7 @@ type serfOptions struct {
 	replay, leaveOnTerm, skipLeaveOnInt  bool
 	noCompression, compression, noNaming bool
 	iface, tagsFile                      string
-	conf                                 serf.Config // only the fields that have a flag
+	conf                                 serf.Config // only the fields with a flag are set
 	telemetry                            telemetryOptions
 }
 
@@ -54,7 +54,8 @@ func (o *serfOptions) addFlags(fs *flag.FlagSet) {
 	addSerfNames(fs)
 }
 
-// check finds the mistakes in paths. A disk that is full or read-only is none.
+// check validates the paths of -snapshot and -tags-file, and the telemetry flags. A full or
+// read-only disk is not an error here.
 func (o *serfOptions) check() error {
 	if o.conf.SnapshotPath == os.DevNull {
 		o.conf.SnapshotPath = ""
@@ -70,7 +71,7 @@ func (o *serfOptions) check() error {
 	return o.telemetry.check()
 }
 
-// apply puts the settings into c, which SerfConfig has made.
+// apply copies the settings into c, which must come from SerfConfig.
 func (o *serfOptions) apply(c *serf.Config) {
 	from := &o.conf
 	c.SnapshotPath = from.SnapshotPath
@@ -85,7 +86,7 @@ func (o *serfOptions) apply(c *serf.Config) {
 	c.DisableCoordinates, c.ValidateNodeNames = from.DisableCoordinates, from.ValidateNodeNames
 	c.ProtocolVersion = uint8(o.protocol)
 	c.EnableNameConflictResolution = !o.noNaming
-	if o.invokedAsSerf { // handlers that were written for Serf count on that
+	if o.invokedAsSerf { // handlers that were written for Serf rely on this behaviour
 		c.CoalescePeriod, c.QuiescentPeriod = 3*time.Second, time.Second
 		c.UserCoalescePeriod, c.UserQuiescentPeriod = 3*time.Second, time.Second
 		c.BroadcastTimeout = max(c.BroadcastTimeout, time.Second)
@@ -101,7 +102,8 @@ func (o *serfOptions) leavesOn(signal os.Signal) bool {
 	return o.leaveOnTerm
 }
 
-// retryDelay returns the time between two attempts of -join, or 0 if no flag asks for Serf's way to retry.
+// retryDelay returns the time between two attempts of -join, or 0 unless the agent retries as
+// Serf's does.
 func (o *serfOptions) retryDelay() time.Duration {
 	if !o.invokedAsSerf && o.retryInterval == 0 && o.retryMax <= 0 {
 		return 0

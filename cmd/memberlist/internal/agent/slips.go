@@ -8,17 +8,19 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// keyFlag matches a flag that may bring a key, with any kind of dash, at the beginning of a text or of a word in it.
+// keyFlag matches the name of a flag that can supply a key, such as -key-file or -config, at the
+// start of a text or of a word in it. It accepts any Unicode dash.
 var keyFlag = regexp.MustCompile(`(?i)(?:^|[\pZ\pC])["']?[\p{Pd}−]+(encrypt(?:[_-]key)?|(?:serf-rpc-)?key(?:ring)?(?:[_-]file)?|config(?:-file|-dir)?)(?:[=\pZ\pC]|$)`)
 
-// checkValue refuses a value in which a flag for a key has got lost. The agent would run without the key, and might
-// publish it. attached says that the value stands behind an equals sign.
+// checkValue refuses a flag's value that has swallowed a flag for a key, as in "-name -key-file".
+// The agent would run without the key, and might publish it. attached is true if the value was
+// given after an equals sign.
 func checkValue(flag, own, value string, attached bool) error {
 	for _, m := range keyFlag.FindAllStringSubmatchIndex(value, -1) {
 		lost := value[m[2]:m[3]]
 		isFirst := usertext.Trim(value[:m[0]]) == ""
 		configInTag := own == "tag" && strings.HasPrefix(lost, "config")
-		isText := own == "on" || own == "meta" || configInTag // may be a command line
+		isText := own == "on" || own == "meta" || configInTag // may contain a command line
 		if isFirst && !(attached && own == "meta") {
 			return fmt.Errorf("-%s has no value, and would take the flag %q for one", flag, lost)
 		} else if !isText {
@@ -28,7 +30,8 @@ func checkValue(flag, own, value string, attached bool) error {
 	return nil
 }
 
-// checkStray refuses a word that is no flag, but may be meant to bring a key. Its error does not quote the word.
+// checkStray refuses a word that belongs to no flag, but looks like a key, a flag for a key or a
+// file of settings. Its error gives only the word's position, because the word may be a secret.
 func checkStray(position int, word string) error {
 	word = usertext.Value(word)
 	if keyFlag.MatchString("-"+word) || usertext.LooksLikeKey(word) || strings.HasSuffix(word, ".json") {
@@ -37,7 +40,8 @@ func checkStray(position int, word string) error {
 	return nil
 }
 
-// isSecretsName reports whether a tag is named like a setting of Serf that has a secret, as after a misplaced brace.
+// isSecretsName reports whether a tag has the name of one of Serf's secret settings. A misplaced
+// brace in a JSON file can turn such a setting into a tag.
 func isSecretsName(tag string) bool {
 	return tag == "encrypt_key" || tag == "keyring_file" || tag == "rpc_auth"
 }

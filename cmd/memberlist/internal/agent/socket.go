@@ -21,12 +21,12 @@ import (
 const (
 	systemDir     = "/run/memberlist"
 	maxSocketPath = 103 // bytes, on macOS and the BSDs
-	maxNamesakes  = 999 // agents of one name in one directory
+	maxNamesakes  = 999 // agents with the same name in one directory
 )
 
 var errSocketInUse = errors.New("another process listens there")
 
-// socketDirs returns the directories for sockets, the best one first.
+// socketDirs returns the default directories for the control socket, in order of preference.
 func socketDirs(getenv func(string) string) (dirs []string) {
 	if dir := getenv("XDG_RUNTIME_DIR"); dir != "" {
 		dirs = append(dirs, filepath.Join(dir, "memberlist"))
@@ -39,7 +39,7 @@ func socketDirs(getenv func(string) string) (dirs []string) {
 
 var oddInFileName = regexp.MustCompile(`^[.-]|[^\w.-]`)
 
-// socketName returns a member's name as a short file name. If that changes the name, it adds a hash.
+// socketName turns a member's name into a short, safe file name. A changed name gets a hash.
 func socketName(member string) string {
 	name := oddInFileName.ReplaceAllString(member, "_")
 	if name == member && len(name) <= 32 {
@@ -48,12 +48,15 @@ func socketName(member string) string {
 	return fmt.Sprintf("%.23s-%08x", name, crc32.ChecksumIEEE([]byte(member)))
 }
 
-// FindSocket returns the socket of the running agent with that name, or of the only one if the name is empty.
+// FindSocket returns the socket of the running agent with that name, or of the only one if the name
+// is empty.
 func FindSocket(member string, getenv func(string) string) (string, error) {
 	dirs := socketDirs(getenv)
 	advice := "start one with \"memberlist agent\", or give its socket or URL with -agent"
 	for _, dir := range dirs {
-		if dir != systemDir && checkPrivate(dir) != nil { // another user could pose as the agent there
+		// Skip a directory that others can write to, because another user could pose as the agent
+		// there.
+		if dir != systemDir && checkPrivate(dir) != nil {
 			continue
 		}
 		files, err := os.ReadDir(dir)
@@ -91,7 +94,8 @@ func isStale(path string) bool {
 	return errors.Is(err, errRefused) && statErr == nil && info.Mode()&os.ModeSocket != 0
 }
 
-// listenSocket returns nil without an error if no default directory can be written, because the member works without a socket.
+// listenSocket opens the control socket. If no default directory can be written, it warns and
+// returns nil without an error, because the member works without a socket.
 func (a *Agent) listenSocket() (l net.Listener, err error) {
 	switch dirs := socketDirs(a.o.getenv); {
 	case a.o.socket == "off":
@@ -100,7 +104,7 @@ func (a *Agent) listenSocket() (l net.Listener, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("-socket %s: %w", a.o.socket, err)
 		}
-	case a.o.socketGroup != "": // other users do not reach the other directories
+	case a.o.socketGroup != "": // only systemDir is accessible to other users
 		l, err = listenIn([]string{systemDir}, a.o.Config.Name, a.o.gid)
 		if err != nil {
 			return nil, socketGroupError(err)
@@ -124,7 +128,8 @@ func socketGroupError(err error) error {
 	return fmt.Errorf("-socket-group: %w; give a path with -socket", err)
 }
 
-// listenIn listens in the first directory that works: at NAME.sock, or if that is in use at NAME~2.sock and so on.
+// listenIn listens in the first directory that works: at NAME.sock, or if that is in use at
+// NAME~2.sock and so on.
 func listenIn(dirs []string, member string, gid int) (_ net.Listener, errs error) {
 	for _, dir := range dirs {
 		if err := makeSocketDir(dir, gid); err != nil {
@@ -155,9 +160,11 @@ func makeSocketDir(dir string, gid int) error {
 }
 
 func checkSocketPath(path string) error {
-	if len(path) > maxSocketPath || path[0] == '@' { // an abstract socket has no permissions
+	// A leading @ would make an abstract socket, which has no file permissions.
+	if len(path) > maxSocketPath || path[0] == '@' {
 		return fmt.Errorf("the path of a socket has at most %d bytes, and does not begin with @", maxSocketPath)
-	} else if info, err := os.Lstat(path); err == nil && info.Mode()&(os.ModeSocket|os.ModeIrregular) == 0 { // a socket of Windows can be irregular
+	} else if info, err := os.Lstat(path); err == nil && info.Mode()&(os.ModeSocket|os.ModeIrregular) == 0 {
+		// ModeIrregular is accepted too, because a socket on Windows can have that mode.
 		return errors.New("a file or a directory has this name")
 	}
 	return nil
@@ -175,7 +182,8 @@ func listenAt(path string, gid int) (net.Listener, error) {
 		if info, statErr := os.Lstat(path); statErr == nil && info.Mode()&os.ModeSocket != 0 {
 			return nil, errSocketInUse
 		}
-		return nil, cmp.Or(checkDirectoryOf(path), mayMake(path), err) // in the words of -print-config
+		// Prefer the errors that -print-config gives for the same problem.
+		return nil, cmp.Or(checkDirectoryOf(path), mayMake(path), err)
 	}
 	err = os.Chmod(path, 0o600)
 	if err == nil && gid != noGroup {
@@ -197,7 +205,7 @@ func share(path string, gid int, mode os.FileMode) error {
 
 const noGroup = -1
 
-// groupID takes the name or the number of a group, or "" for noGroup.
+// groupID returns the id of a group that is given by name or number, or noGroup for "".
 func groupID(name string) (int, error) {
 	if name == "" {
 		return noGroup, nil

@@ -8,9 +8,11 @@ import (
 	"syscall"
 )
 
-// On Windows a socket inherits the access list of the user's own temporary directory.
+// These functions set and check no permissions, because on Windows a socket inherits the access
+// list of the user's own temporary directory.
 
-const errRefused, errAddrInUse = syscall.Errno(10061), syscall.Errno(10048) // WSAECONNREFUSED, WSAEADDRINUSE
+// These are Windows' WSAECONNREFUSED and WSAEADDRINUSE.
+const errRefused, errAddrInUse = syscall.Errno(10061), syscall.Errno(10048)
 
 func listenPrivately(path string) (net.Listener, error) { return net.Listen("unix", path) }
 
@@ -19,7 +21,7 @@ func checkPrivate(dir string) error {
 	return err
 }
 
-// mayWrite does not read access lists.
+// mayWrite only checks that path exists. It does not read access lists.
 func mayWrite(path string) error { return checkPrivate(path) }
 
 func mayShare(string, int) error { return nil }

@@ -16,7 +16,8 @@ const errRefused, errAddrInUse = syscall.ECONNREFUSED, syscall.EADDRINUSE
 // umaskMu keeps two agents in one process from restoring each other's umask.
 var umaskMu sync.Mutex
 
-// listenPrivately makes a socket that other users cannot connect to at any moment.
+// listenPrivately creates a socket under a strict umask, so that other users cannot connect to it
+// even for a moment.
 func listenPrivately(path string) (net.Listener, error) {
 	umaskMu.Lock()
 	defer umaskMu.Unlock()
@@ -36,7 +37,8 @@ func checkPrivate(dir string) error {
 	return nil
 }
 
-// mayWrite returns why this user could not write a file or a directory. It changes neither.
+// mayWrite returns an error if this user could not write to the file or directory. It changes
+// nothing.
 func mayWrite(path string) error {
 	const write = 2 // W_OK
 	if err := syscall.Access(path, write); err != nil {
@@ -45,7 +47,7 @@ func mayWrite(path string) error {
 	return nil
 }
 
-// mayShare returns why this user could not give a file to a group.
+// mayShare returns an error if this user could not change a file's group to gid.
 func mayShare(path string, gid int) error {
 	groups, _ := os.Getgroups()
 	if os.Geteuid() == 0 || slices.Contains(append(groups, os.Getegid(), noGroup), gid) {

@@ -8,11 +8,13 @@ import (
 )
 
 const (
-	spoolMax   = 4 << 20     // bytes that may wait; further lines are dropped and counted
-	spoolGrace = time.Second // how long waiting lines may delay the end of the process
+	spoolMax   = 4 << 20     // bytes that may be buffered; further lines are dropped
+	spoolGrace = time.Second // how long buffered lines may delay the process's exit
 )
 
-// spool is a writer that never waits. It ignores errors, because a member must go on when its output is closed.
+// spool is a buffered writer that never blocks, so that a slow reader of the agent's output cannot
+// delay the member. It ignores errors, because the member must keep running when its output is
+// closed.
 type spool struct {
 	wake, closed, done chan struct{}
 
@@ -21,7 +23,8 @@ type spool struct {
 	dropped int
 }
 
-// newSpool calls lost with the number of dropped writes as soon as w takes bytes again.
+// newSpool returns a spool that writes to w. After it has dropped lines, it calls lost with their
+// number as soon as w accepts bytes again.
 func newSpool(w io.Writer, lost func(lines int)) *spool {
 	s := &spool{wake: make(chan struct{}, 1), closed: make(chan struct{}), done: make(chan struct{})}
 	go s.writeLoop(w, lost)
@@ -43,7 +46,7 @@ func (s *spool) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// writeLoop ends after close, unless w blocks for ever.
+// writeLoop copies the buffered lines to w. It ends after close, unless w blocks for ever.
 func (s *spool) writeLoop(w io.Writer, lost func(int)) {
 	defer close(s.done)
 	for last := false; !last; {
@@ -59,7 +62,9 @@ func (s *spool) writeLoop(w io.Writer, lost func(int)) {
 		if dropped > 0 {
 			lost(dropped)
 		}
-		for line := range bytes.Lines(lines) { // one by one, because both outputs may share a pipe
+		// Write whole lines one by one, because standard output and standard error may share a
+		// pipe.
+		for line := range bytes.Lines(lines) {
 			w.Write(line)
 		}
 	}

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// stdinLineMax limits a line on standard input. After a longer line nothing more is read.
-	// A shorter one that is too long for a message is refused, and reading goes on.
+	// stdinLineMax limits the bytes of a line on standard input. After a longer line, the agent
+	// stops reading. A line within this limit that is too long for a message is only refused.
 	stdinLineMax = 1 << 20
 
 	// typingTimeout is how long a query waits for answers that people type.
@@ -32,13 +32,13 @@ const StdinUsage = `  event NAME [TEXT]                      tell all members: e
   answer TEXT                            answer the last other query, in 30 s
   any other line, and each with -plain   all other agents print it as a message`
 
-// inputLine is a line of standard input.
+// inputLine is a parsed line of standard input.
 type inputLine struct {
 	kind, topic, payload string
 	tags                 Tags
 }
 
-// tagOption finds each -tag of a query, also one without a value.
+// tagOption matches each -tag in a query line, even one without a value.
 var tagOption = regexp.MustCompile(`\s+--?tag(?:(?:=|\s+)(\S*)|$)`)
 
 var errUnknownWord = errors.New("unknown word")
@@ -81,14 +81,16 @@ func cutWord(text string) (word, rest string) {
 	return text, ""
 }
 
-// input is standard input. An Agent that becomes plain hands it to its successor.
+// input delivers the lines of standard input. An agent that restarts as a plain one passes it on to
+// the new Agent.
 type input struct {
 	lines chan string   // closed at the end of the input
 	err   error         // why the input has ended; read it after lines is closed
 	stop  chan struct{} // closed when Wait returns
 }
 
-// readInput starts the goroutine that reads r. Nothing waits for it, because a read from a terminal cannot be interrupted.
+// readInput starts the goroutine that reads r. Nothing waits for that goroutine to end, because a
+// read from a terminal cannot be interrupted.
 func readInput(r io.Reader) *input {
 	in := &input{lines: make(chan string), stop: make(chan struct{})}
 	go func() {
@@ -107,11 +109,11 @@ func readInput(r io.Reader) *input {
 	return in
 }
 
-// stdinLoop carries out each line of standard input, until that ends or the agent stops.
+// stdinLoop executes each line of standard input, until the input ends or the agent stops.
 func (a *Agent) stdinLoop() {
-	<-a.joined // otherwise a query from a pipe would ask only this member
+	<-a.joined // wait for the first join, or a piped query would reach only this member
 	select {
-	case <-a.plainCluster: // the lines are for the plain agent
+	case <-a.plainCluster: // leave the lines to the plain agent that replaces this one
 		return
 	default:
 	}
@@ -133,7 +135,8 @@ func (a *Agent) stdinLoop() {
 	}
 }
 
-// handleLine carries out a line. It calls explain for a message that may be a mistyped order.
+// handleLine executes a line of standard input. If the line begins with an unknown word, it is sent
+// as a chat message, and explain is called because the word may be a typing mistake.
 func (a *Agent) handleLine(line string, explain func()) {
 	o, err := parseInputLine(line)
 	switch {
@@ -167,7 +170,8 @@ func (a *Agent) carryOut(o inputLine) error {
 	return a.answer(o.payload)
 }
 
-// askAndPrint does not wait for the answers, because the next line may be one of them.
+// askAndPrint sends a query, and prints its answers in the background. It must not wait for them,
+// because the next input line may be this member's own answer.
 func (a *Agent) askAndPrint(o inputLine) error {
 	m := Message{Topic: o.topic, Payload: o.payload, Tags: o.tags}
 	if o.topic != uptimeQuery {

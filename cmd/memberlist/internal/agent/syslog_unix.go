@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// dialSyslog returns a writer for lines such as "[INFO] text".
+// dialSyslog connects to the local syslog daemon. The writer expects lines such as "[INFO] text".
 func dialSyslog(facility int, tag string) (io.WriteCloser, error) {
 	w, err := syslog.New(syslog.Priority(facility<<3), tag)
 	return syslogWriter{w}, err
@@ -16,7 +16,8 @@ func dialSyslog(facility int, tag string) (io.WriteCloser, error) {
 
 type syslogWriter struct{ *syslog.Writer }
 
-// Write uses the priorities of Serf's agent, in which INFO is a notice.
+// Write sends a line with the syslog priority that Serf's agent uses for its level. For example,
+// INFO becomes a notice.
 func (w syslogWriter) Write(line []byte) (int, error) {
 	level, text, _ := strings.Cut(string(line), " ")
 	send, ok := map[string]func(string) error{"[DEBUG]": w.Info, "[WARN]": w.Warning, "[ERR]": w.Err}[level]

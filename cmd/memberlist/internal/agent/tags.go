@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Tags has the tags of a member. As a flag it may be repeated.
+// Tags has the tags of a member. It is also a flag.Value for a flag that may be repeated.
 type Tags map[string]string
 
 // Set adds a tag that is written as key=value.

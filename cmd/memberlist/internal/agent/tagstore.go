@@ -19,10 +19,11 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// baseSuffix makes the name of the file that has the configured tags of the time when -tags-file was written.
+// baseSuffix is appended to -tags-file to name the base file, which holds the tags that were
+// configured when -tags-file was written.
 const baseSuffix = ".base"
 
-// rebase changes tags as the configured tags have changed from before to after. Other changes stay.
+// rebase returns a copy of tags with the changes from before to after applied.
 func rebase(tags, before, after Tags) Tags {
 	next := Tags{}
 	maps.Copy(next, tags)
@@ -67,10 +68,10 @@ func readTags(path string) (Tags, error) {
 	return tags, nil
 }
 
-// tagFiles are the contents of -tags-file and of its base. tags is nil if there is no file.
+// tagFiles holds the contents of -tags-file and of its base file. tags is nil if there is no file.
 type tagFiles struct {
 	tags, base Tags
-	faults     []string // of files that count as missing, until save replaces them
+	faults     []string // warnings about unusable files, until save replaces them
 }
 
 func readTagFiles(path string) (f tagFiles, err error) {
@@ -90,7 +91,8 @@ func readTagFiles(path string) (f tagFiles, err error) {
 	return f, nil
 }
 
-// with returns the tags of a start.
+// with returns the tags to start with: the saved tags, updated with the changes in the
+// configuration since they were saved.
 func (f tagFiles) with(configured Tags) Tags {
 	if f.tags == nil {
 		return configured
@@ -98,13 +100,14 @@ func (f tagFiles) with(configured Tags) Tags {
 	return rebase(f.tags, f.base, configured)
 }
 
-// tagStore changes the member's tags, one change at a time so that none undoes another, and keeps them in -tags-file.
+// tagStore changes the member's tags, and saves them in -tags-file. It makes one change at a time,
+// so that concurrent changes do not undo each other.
 type tagStore struct {
 	node *serf.Serf
 	log  *slog.Logger
 	path string // empty without -tags-file
 
-	lock       chan struct{} // has a value while the fields below are in use
+	lock       chan struct{} // guards the fields below; a channel, so that a wait can end with ctx
 	configured Tags
 	saved      tagFiles
 }
@@ -112,7 +115,7 @@ type tagStore struct {
 // tagChange is the result of a change that is in effect.
 type tagChange struct {
 	tags    Tags
-	unsaved error // why -tags-file lacks the change
+	unsaved error // why the change could not be saved to -tags-file
 }
 
 func (s *tagStore) serve(ctx context.Context, r TagsRequest) (any, error) {
@@ -126,11 +129,12 @@ func (s *tagStore) serve(ctx context.Context, r TagsRequest) (any, error) {
 	return httpapi.Warned{Body: changed.tags, Warning: changed.unsaved}, err
 }
 
-// reconfigure takes the tags of the configuration as it is now, and what a user has changed in the file.
+// reconfigure updates the tags on a reload. It applies the user's edits of -tags-file, and then the
+// changes in the configured tags.
 func (s *tagStore) reconfigure(ctx context.Context, configured Tags) (tagChange, error) {
 	var now tagFiles
 	return s.change(ctx, func(tags Tags) Tags {
-		now, _ = readTagFiles(s.path) // read anew, because a change may have been saved since Load
+		now, _ = readTagFiles(s.path) // read again: a change may have been saved since Load
 		if now.tags != nil {
 			tags = rebase(tags, s.saved.tags, now.tags)
 		}
@@ -138,7 +142,8 @@ func (s *tagStore) reconfigure(ctx context.Context, configured Tags) (tagChange,
 	}, func() { s.configured, s.saved = configured, now })
 }
 
-// change sets the tags that edit returns, which may modify its argument. Unless that fails, it calls done, which may be nil.
+// change sets and saves the tags that edit returns. edit may modify its argument. Once the tags are
+// set, change calls done, if it is not nil.
 func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()) (tagChange, error) {
 	select {
 	case s.lock <- struct{}{}:
@@ -149,7 +154,7 @@ func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()
 	before := s.node.LocalMember().Tags
 	tags := edit(maps.Clone(before))
 	if !maps.Equal(before, tags) {
-		// After a timeout the tags have changed, and the members are still being told.
+		// ErrTimeout is not a failure: the tags have changed, and gossip is still spreading them.
 		if err := s.node.SetTags(tags); err != nil && !errors.Is(err, memberlist.ErrTimeout) {
 			return tagChange{}, sendError(err)
 		}
@@ -160,7 +165,8 @@ func (s *tagStore) change(ctx context.Context, edit func(Tags) Tags, done func()
 	return tagChange{tags, s.save(tags)}, nil
 }
 
-// save stores the tags. It logs a failure, and raises a problem that lasts until the next success.
+// save writes the tags to -tags-file. If that fails, it logs a warning and raises a problem that
+// lasts until the next successful save.
 func (s *tagStore) save(tags Tags) error {
 	problems := layer.Of(s.node.Memberlist()).Problems
 	if err := s.writeFiles(tags); err != nil {
@@ -173,7 +179,9 @@ func (s *tagStore) save(tags Tags) error {
 	return nil
 }
 
-// writeFiles writes the files that differ. The base comes last, because rebase may be repeated after a power cut between the two.
+// writeFiles writes -tags-file, and then its base file (the configured tags), if they have changed.
+// In this order, a power cut between the two only makes the next start apply the same configuration
+// changes again.
 func (s *tagStore) writeFiles(tags Tags) error {
 	damaged := s.saved.faults != nil
 	needsNoFile := !damaged && s.saved.tags == nil && maps.Equal(tags, s.configured)
@@ -181,7 +189,7 @@ func (s *tagStore) writeFiles(tags Tags) error {
 		return nil
 	}
 	write := func(path string, saved *Tags, tags Tags) error {
-		tags = rebase(tags, nil, nil) // not nil, which would be written as null
+		tags = rebase(tags, nil, nil) // makes a non-nil copy, because nil would be written as null
 		text, _ := json.MarshalIndent(tags, "", "  ")
 		err := safefile.Replace(path, text, 0o644)
 		if err == nil {

@@ -13,11 +13,13 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// telemetryOptions say where else the log and the metrics go.
+// telemetryOptions are the flags that send the log to syslog, and the metrics to statsd or
+// statsite.
 type telemetryOptions struct {
 	syslog                     bool
 	facility, statsd, statsite string
-	dump                       bool // SIGUSR1 prints the metrics of the last minute on standard error
+	// dump makes SIGUSR1 print the metrics of the last minute on standard error.
+	dump bool
 }
 
 func (o *telemetryOptions) addFlags(fs *flag.FlagSet) {
@@ -27,7 +29,7 @@ func (o *telemetryOptions) addFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.statsite, "statsite-addr", "", "send the metrics to statsite at this `host:port`")
 }
 
-// facilities are in the order of their numbers in RFC 5424.
+// facilities are the names of the syslog facilities. The index of each is its number in RFC 5424.
 var facilities = strings.Fields("KERN USER MAIL DAEMON AUTH SYSLOG LPR NEWS UUCP CRON AUTHPRIV FTP NTP AUDIT ALERT CLOCK LOCAL0 LOCAL1 LOCAL2 LOCAL3 LOCAL4 LOCAL5 LOCAL6 LOCAL7")
 
 func (o *telemetryOptions) facilityNumber() int {
@@ -56,8 +58,8 @@ func (o *telemetryOptions) check() error {
 	return w.Close()
 }
 
-// export sends the metrics of the process to statsd and statsite too, until the process ends. They have the names that
-// Serf's agent gives them.
+// export sends the process's metrics to the configured sinks too, until the process ends. They have
+// the names that Serf's agent uses.
 func (o *telemetryOptions) export(own *status.MetricSink) {
 	var sinks metrics.FanoutSink
 	if o.statsd != "" {
@@ -73,7 +75,9 @@ func (o *telemetryOptions) export(own *status.MetricSink) {
 	if o.dump {
 		const interval = 10 * time.Second
 		if len(sinks) == 0 {
-			naming.ProfileInterval = interval // the dump has one value of Go's runtime for each interval, and each reading stops the process
+			// Read Go's runtime statistics only once per interval. The dump shows no more than
+			// that, and each reading briefly stops the process.
+			naming.ProfileInterval = interval
 		}
 		recent := metrics.NewInmemSink(interval, time.Minute)
 		metrics.DefaultInmemSignal(recent)
@@ -85,7 +89,8 @@ func (o *telemetryOptions) export(own *status.MetricSink) {
 	}
 }
 
-// flush waits for the last metrics, such as those of the leave. The sinks send every 100 ms, and have no call for that.
+// flush waits until the last metrics, such as those of the leave, are sent. It sleeps, because the
+// sinks send every 100 ms and have no method to flush them.
 func (o *telemetryOptions) flush() {
 	if o.statsd+o.statsite != "" {
 		time.Sleep(200 * time.Millisecond)

@@ -9,7 +9,8 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 )
 
-// timingOptions decide how soon a failure is reported. Zero keeps the value of the profile.
+// timingOptions are the flags that decide how soon a failure is reported. A zero value keeps the
+// value of -profile.
 type timingOptions struct {
 	profile                                         string
 	probeInterval, pauseTolerance, restartTolerance time.Duration
@@ -38,14 +39,16 @@ func (o *timingOptions) config() *memberlist.Config {
 	return c
 }
 
-// scaledTimeout returns the ProbeTimeout that has the same share of interval as in the profile.
+// scaledTimeout returns the ProbeTimeout for a new probe interval. It keeps the profile's ratio of
+// timeout to interval.
 func scaledTimeout(profile *memberlist.Config, interval time.Duration) time.Duration {
 	const whole = 100 // percent
 	percent := whole * profile.ProbeTimeout / profile.ProbeInterval
 	return interval * percent / whole
 }
 
-// TimingFlags adds the agent's timing flags to those of another verb. After parsing, config returns what an agent would run with.
+// TimingFlags adds the agent's timing flags to the flags of another subcommand. After they are
+// parsed, config returns the Config that an agent would run with.
 func TimingFlags(fs *flag.FlagSet) (config func() *memberlist.Config) {
 	o := new(timingOptions)
 	o.addFlags(fs)

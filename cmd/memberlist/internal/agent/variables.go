@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
-// variableValues returns the text of a variable as it would be typed on the command line: a value for each line.
+// variableValues splits an environment variable into values for the flag f, one for each line.
 func variableValues(f *flag.Flag, text string) (values []string) {
 	for line := range strings.FieldsFuncSeq(option.Clean(f, text), func(r rune) bool { return r == '\n' || r == '\r' }) {
 		if !isSingle(f) {
@@ -26,10 +26,12 @@ func variableValues(f *flag.Flag, text string) (values []string) {
 	return values
 }
 
-// splitTags reads a list of key=value. If a word of the list is no tag, only commas separate, because a value may have spaces.
+// splitTags splits a list of key=value. If some word of the list is not a tag, it splits only at
+// commas, because a value may contain spaces.
 func splitTags(line string) (tags []string) {
 	items := usertext.List(line)
-	if strings.Contains(line, " #") || strings.Contains(line, " //") || // that may be part of a value, and no comment
+	// Here " #" and " //" may be part of a value, so they must not be removed as comments.
+	if strings.Contains(line, " #") || strings.Contains(line, " //") ||
 		slices.ContainsFunc(items, func(item string) bool { return strings.Index(item, "=") < 1 }) {
 		items = strings.Split(line, ",")
 	}

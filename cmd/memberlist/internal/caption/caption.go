@@ -1,4 +1,4 @@
-// Package caption makes the short forms of names with which the map is labelled.
+// Package caption shortens names for the labels of the latency map.
 package caption
 
 import (
@@ -10,12 +10,13 @@ import (
 
 const separators = "-._/:@ "
 
-// wordPattern matches a word of a name with the separators before it. A long word counts as several.
+// wordPattern matches a word of a name, with the separators before it. A word of more than ten
+// characters is split into several.
 var wordPattern = regexp.MustCompile("[" + separators + "]*[^" + separators + "]{1,10}|[" + separators + "]+")
 
-// Shorten cuts the names that have more than width characters. Such a name keeps the words that tell it from all
-// others, even beyond width, and then as many of its rarest words as fit. "…" stands for the rest.
-// The status page does the same in labels.ts.
+// Shorten shortens the names that have more than width characters. Such a name keeps the words that
+// distinguish it from all other names, even if they exceed width, and then as many of its rarest
+// words as fit. "…" replaces the other words. The status page does the same in labels.ts.
 func Shorten(names []string, width int) []string {
 	words := make([][]string, len(names))
 	for i, name := range names {
@@ -63,7 +64,8 @@ func hasAt(words []string, position int, word string) bool {
 	return position < len(words) && words[position] == word
 }
 
-// rarest returns the place of the word, not yet kept, that the fewest others have in the same place, or -1.
+// rarest returns the position of the word, not yet kept, that the fewest other names have at that
+// position, or -1.
 func rarest(words []string, kept []bool, others [][]string) int {
 	best := -1
 	fewest := len(others) + 1

@@ -1,4 +1,5 @@
-// Package display writes what only the command prints: tables, sizes, lines of JSON, and hints at a mistyped word.
+// Package display formats output that only the command needs: tables, sizes, lines of JSON, and
+// hints for a mistyped word.
 package display
 
 import (
@@ -22,11 +23,12 @@ func IsDevice(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// Table writes rows in columns that are two blanks apart. The cells pass through human.Text.
+// Table writes rows in columns that are two spaces apart. It escapes control characters in the
+// cells.
 func Table(w io.Writer, rows [][]string) {
 	widths := map[int]int{}
 	for _, row := range rows {
-		for i := range len(row) - 1 { // the last cell of a short row may be longer than its column
+		for i := range len(row) - 1 { // a row's last cell does not widen its column
 			widths[i] = max(widths[i], utf8.RuneCountInString(human.Text(row[i])))
 		}
 	}
@@ -39,12 +41,14 @@ func Table(w io.Writer, rows [][]string) {
 	}
 }
 
-// Nearest returns the known word that takes the fewest edits to become word. known must not be empty.
+// Nearest returns the known word that takes the fewest edits to become word. known must not be
+// empty.
 func Nearest(word string, known []string) string {
 	return slices.MinFunc(known, func(a, b string) int { return edits(a, word) - edits(b, word) })
 }
 
-// Hint returns "; the nearest is " and the Nearest word in that format, or "" if no word is near.
+// Hint returns "; the nearest is WORD", with format applied to WORD, or "" if no known word is
+// similar.
 func Hint(format, word string, known []string) string {
 	if len(known) == 0 {
 		return ""
@@ -53,14 +57,15 @@ func Hint(format, word string, known []string) string {
 	n := edits(near, word)
 	letters := len(near) + len(word)
 	fewEdits := 5*n <= letters
-	smallSlip := n <= 2 && 3*n <= letters // in a short word
+	smallSlip := n <= 2 && 3*n <= letters // allows two edits in a short word
 	if !fewEdits && !smallSlip {
 		return ""
 	}
 	return "; the nearest is " + fmt.Sprintf(format, near)
 }
 
-// edits counts insertions and deletions. So two swapped letters cost no more than a wrong one.
+// edits returns the number of insertions and deletions that turn a into b. So two swapped letters
+// cost no more than one wrong letter.
 func edits(a, b string) int {
 	common := make([]int, len(b)+1) // lengths of the longest common subsequences
 	for i := range len(a) {
@@ -77,7 +82,8 @@ func edits(a, b string) int {
 
 var rawControls = regexp.MustCompile(`[\x7f-\x9f]`)
 
-// JSON writes a value as one line. It also escapes the control characters that package json leaves, because some terminals obey them.
+// JSON writes a value as one line. It also escapes the control characters that encoding/json leaves
+// as they are, because some terminals interpret them.
 func JSON(w io.Writer, value any) {
 	line, _ := json.Marshal(value)
 	fmt.Fprintln(w, rawControls.ReplaceAllStringFunc(string(line), func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) }))

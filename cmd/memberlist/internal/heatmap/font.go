@@ -9,7 +9,8 @@ import (
 
 const glyphWidth, glyphHeight = 7, 13
 
-// glyphs has a byte for each row of the characters from ' ' to '~'. It is X11's font misc-fixed 7x13, which is in the public domain.
+// glyphs has the bitmaps of the characters from ' ' to '~', with one byte for each row of pixels.
+// It is X11's font misc-fixed 7x13, which is in the public domain.
 var glyphs, _ = hex.DecodeString("" +
 	"00000000000000000000000000000010101010101010001000000000282828000000000000000000000028287c287c2828000000000000103c5038147810000000" +
 	"000044a448101020489488000000000000609090609488740000000010101000000000000000000000081010202020101008000000002010100808081010200000" +
@@ -33,7 +34,7 @@ var glyphs, _ = hex.DecodeString("" +
 
 func width(text string) int { return utf8.RuneCountInString(text) * glyphWidth }
 
-// widest returns the width of the longest text after shorten.
+// widest returns the width in pixels of the longest text, after shortening each to most characters.
 func widest(texts []string, most int) (pixels int) {
 	for _, text := range texts {
 		pixels = max(pixels, width(shorten(text, most)))
@@ -41,7 +42,8 @@ func widest(texts []string, most int) (pixels int) {
 	return pixels
 }
 
-// shorten cuts out the middle, because the names of hosts often differ only at one end.
+// shorten limits text to most characters. It cuts out the middle, because host names often differ
+// only at one end.
 func shorten(text string, most int) string {
 	if r := []rune(text); len(r) > most {
 		keep := most/2 - 1
@@ -50,7 +52,8 @@ func shorten(text string, most int) string {
 	return text
 }
 
-// write draws text to the right, or upright from y upwards. Characters that the font lacks become question marks.
+// write draws text from (x, y) to the right, or upwards if upright is set. Characters that the font
+// lacks become question marks.
 func (c canvas) write(x, y int, text string, ink color.RGBA, upright bool) {
 	for i, r := range []rune(strings.ReplaceAll(text, "–", "-")) {
 		if r < ' ' || r > '~' {

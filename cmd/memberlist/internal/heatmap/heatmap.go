@@ -13,24 +13,24 @@ import (
 type Picture struct {
 	Above     []string
 	Below     string
-	Labels    []string // of the rows, and of the columns
-	Low, High string   // the ends of the scale
+	Labels    []string // the same for rows and columns
+	Low, High string   // labels for the two ends of the colour scale
 	Cell      func(row, column int) Cell
 }
 
-// Cell is one field of the matrix.
+// Cell says how to draw one square of the matrix.
 type Cell struct {
 	Text    string  // left out if the cells are too small for it
-	Shade   float64 // its place on the scale, from 0 to 1
-	Empty   bool    // light grey
-	Broken  bool    // red, with a cross
-	Guessed bool    // hatched
+	Shade   float64 // the position on the colour scale, from 0 to 1
+	Empty   bool    // drawn in light grey
+	Broken  bool    // drawn in red, with a cross
+	Guessed bool    // drawn with a diagonal line
 }
 
 const (
 	margin     = 12   // pixels
 	lineHeight = 16   // pixels
-	largeCell  = 60   // pixels; it has room for text
+	largeCell  = 60   // pixels; the only cell size with room for text
 	matrixSide = 1440 // pixels at most
 	scaleWidth = 200  // pixels
 	maxLabel   = 48   // characters
@@ -44,7 +44,8 @@ var (
 	red   = color.RGBA{190, 30, 30, 255}
 )
 
-// shade goes from blue over grey to yellow, so that its brightness rises also for the colour-blind.
+// shade returns the colour for a position from 0 to 1. The scale goes from blue through grey to
+// yellow, so that colour-blind readers can follow it by brightness.
 func shade(at float64) color.RGBA {
 	stops := [][3]float64{{0, 34, 78}, {124, 123, 120}, {254, 232, 56}}
 	at = 2 * min(max(at, 0), 1)
@@ -53,7 +54,8 @@ func shade(at float64) color.RGBA {
 	return color.RGBA{mix(0), mix(1), mix(2), 255}
 }
 
-// PNG draws the picture. If the rows are lower than a line of text, only some have a label.
+// PNG draws the picture. If a line of text is taller than a row, only some rows and columns get a
+// label.
 func (p *Picture) PNG() []byte {
 	const corner = `from\to`
 	n := len(p.Labels)
@@ -120,7 +122,7 @@ func (c canvas) cell(left, top, side int, cell Cell) {
 		ink = black
 	}
 	if side > 8 {
-		side-- // a line between the cells
+		side-- // leave a line between the cells
 	}
 	c.fill(image.Rect(left, top, left+side, top+side), ground)
 	if hasText {

@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// alertOf has, for each event that begins or ends an alert, the event that begins it.
+// alertOf maps each kind of event that begins or ends an alert to the kind that begins that alert.
 var alertOf = map[string]string{
 	"member-failed": "member-failed", "member-join": "member-failed", "member-leave": "member-failed", "member-reap": "member-failed",
 	"trouble": "trouble", "recovered": "trouble",
@@ -22,8 +22,9 @@ func (f Filter) raisesAlerts() bool {
 func (e Event) beginsAlert() bool { return alertOf[e.Kind] == e.Kind }
 func (e Event) endsAlert() bool   { return alertOf[e.Kind] != "" && !e.beginsAlert() }
 
-// alertKey is the same for the events that begin and end an alert, and for all agents that see the same fault.
-// It is empty for other events.
+// alertKey identifies the alert that e begins or ends, and is empty for other events. All agents
+// that see the same fault compute the same key, except for link-slow, whose key includes the
+// observer.
 func (e Event) alertKey() string {
 	var subject string
 	switch alertOf[e.Kind] {
@@ -39,7 +40,8 @@ func (e Event) alertKey() string {
 	return strings.TrimPrefix(e.cluster+"/"+alertOf[e.Kind]+"/"+subject, "/")
 }
 
-// sharesSubject reports whether other is about the same finding or member as the alert e. Such events keep their order.
+// sharesSubject reports whether other is about the same finding or member as e, which begins an
+// alert. The queue never reorders such events.
 func (e *Event) sharesSubject(other *Event) bool {
 	if e.Kind == "trouble" {
 		return other.Finding != nil && other.Finding.ID == e.Finding.ID
@@ -70,7 +72,7 @@ func (e Event) summary() string {
 	return human.Text(fmt.Sprintf("[%s] %s", strings.TrimPrefix(e.cluster+"/"+e.Observer, "/"), what))
 }
 
-// shorten cuts text to at most limit bytes, between two characters.
+// shorten cuts text to at most limit bytes, without splitting a character.
 func shorten(text string, limit int) string {
 	if len(text) <= limit {
 		return text

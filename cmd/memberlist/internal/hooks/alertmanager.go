@@ -9,20 +9,23 @@ import (
 )
 
 const (
-	// resendInterval is how often the firing alerts are sent again, because Alertmanager forgets them when it restarts.
+	// resendInterval is how often the firing alerts are sent again, because Alertmanager forgets
+	// them when it restarts.
 	resendInterval = 30 * time.Second
 
 	// alertLease is how long Alertmanager keeps an alert firing after the agent has last sent it.
 	alertLease = 5 * time.Minute
 
-	// maxAlerts is how many alerts one handler keeps. A further one replaces the oldest.
+	// maxAlerts is how many firing alerts one handler keeps. Beyond that, a new alert replaces the
+	// oldest.
 	maxAlerts = 16384
 
-	// plainFailure is how long the failure of a plain member fires, because no member-reap ends it.
+	// plainFailure is how long the alert for a failed member fires in an agent that does not run
+	// Serf. Such an agent has no member-reap event to end the alert.
 	plainFailure = 24 * time.Hour
 )
 
-// alert has the form of Alertmanager's API v2.
+// alert is an alert in the JSON format of Alertmanager's API v2.
 type alert struct {
 	Labels      map[string]string `json:"labels"` // the identity of the alert
 	Annotations map[string]string `json:"annotations"`
@@ -30,13 +33,14 @@ type alert struct {
 	EndsAt      time.Time         `json:"endsAt"` // in an alertSet, zero unless the end is known
 }
 
-// newAlert leaves the observer out of the labels where it can, so that several agents raise one alert for one fault.
+// newAlert returns the alert that e begins. Except for link-slow, the labels do not name the
+// observer, so Alertmanager merges the alerts of all agents for one fault.
 func newAlert(e *Event, now time.Time) *alert {
 	a := &alert{Annotations: map[string]string{"summary": shorten(e.summary(), maxSummary), "observer": e.Observer}, StartsAt: now}
 	switch e.Kind {
 	case "member-failed":
 		a.Labels = map[string]string{"alertname": "MemberlistMemberFailed", "severity": "warning", "member": e.Name}
-		if e.Event.Event != "" { // from package status
+		if e.Event.Event != "" { // e comes from package status, not from Serf
 			a.EndsAt = now.Add(plainFailure)
 		}
 	case "trouble":
@@ -51,35 +55,38 @@ func newAlert(e *Event, now time.Time) *alert {
 	return a
 }
 
-// alertSet has the alerts of one handler. It is a state and not a queue, so that an Alertmanager that was away learns
-// what is true now, and no end of an alert is lost.
+// alertSet holds the current alerts of one Alertmanager handler. Unlike a queue of events, it lets
+// an Alertmanager that was unreachable learn what is true now, and it never loses the end of an
+// alert.
 type alertSet struct {
-	changed chan struct{} // filled and closed under Runner.mu
+	changed chan struct{} // sends and close happen under Runner.mu
 
 	mu     sync.Mutex
 	firing map[string]*alert // by Event.alertKey
-	ended  []*alert          // oldest first; until they are sent, or their lease has run out
-	events int               // that have changed the set since the last call of take
+	ended  []*alert          // oldest first; kept until sent, or for alertLease
+	events int               // how many events changed the set since the last take
 }
 
 func newAlertSet() *alertSet {
 	return &alertSet{changed: make(chan struct{}, 1), firing: map[string]*alert{}}
 }
 
-// update begins an alert if filter selects e. The end of an alert needs no filter.
+// update ends the alert that e is about, and begins a new one if e begins an alert and matches
+// filter. An event ends an alert even if it does not match filter.
 func (s *alertSet) update(e *Event, filter Filter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := e.alertKey()
 	now := time.Now()
 	begins := e.beginsAlert() && filter.Matches(e.Kind, "")
-	changed := s.end(key, now) // also before a new beginning, whose labels may differ
+	changed := s.end(key, now) // also when a new alert begins, whose labels may differ
 	if alertOf[e.Kind] == "member-failed" {
-		changed = s.end(Event{Kind: "link-slow", Observer: e.Observer, cluster: e.cluster}.alertKey()+e.Name, now) || changed // no link-ok comes for a member that is gone
+		// End the member's link-slow alert too, because no link-ok comes for a member that is gone.
+		changed = s.end(Event{Kind: "link-slow", Observer: e.Observer, cluster: e.cluster}.alertKey()+e.Name, now) || changed
 	}
 	if begins && len(s.firing) == maxAlerts {
 		count("dropped", 1)
-		delete(s.firing, s.oldest()) // its lease ends it
+		delete(s.firing, s.oldest()) // Alertmanager ends it after alertLease
 	}
 	if begins {
 		a := newAlert(e, now)
@@ -95,7 +102,7 @@ func (s *alertSet) update(e *Event, filter Filter) {
 	}
 }
 
-// oldest returns the key of the alert that has been firing for longest. It expects the lock.
+// oldest returns the key of the alert that has been firing for longest. The caller holds s.mu.
 func (s *alertSet) oldest() (key string) {
 	var first *alert
 	for k, a := range s.firing {
@@ -106,7 +113,7 @@ func (s *alertSet) oldest() (key string) {
 	return key
 }
 
-// end reports whether the alert was firing. It expects the lock.
+// end ends the alert with this key, and reports whether it was firing. The caller holds s.mu.
 func (s *alertSet) end(key string, now time.Time) bool {
 	a := s.firing[key]
 	if a != nil {
@@ -117,7 +124,8 @@ func (s *alertSet) end(key string, now time.Time) bool {
 	return a != nil
 }
 
-// take returns what Alertmanager is to be told now, and a function to call if it has arrived.
+// take returns the firing and ended alerts to send to Alertmanager now, and how many events have
+// changed them. Call arrived after a successful send, so that the ended alerts are not sent again.
 func (s *alertSet) take(now time.Time) (alerts []alert, events int, arrived func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +151,8 @@ func (s *alertSet) take(now time.Time) (alerts []alert, events int, arrived func
 	}
 }
 
-// alertLoop sends the alerts of w after each change, and every resendInterval. It ends when w is closed.
+// alertLoop sends the alerts of w after each change, and every resendInterval. It ends when w is
+// closed.
 func (r *Runner) alertLoop(w *worker) {
 	for {
 		select {
@@ -157,7 +166,7 @@ func (r *Runner) alertLoop(w *worker) {
 		if len(alerts) == 0 {
 			continue
 		}
-		body, _ := json.Marshal(alerts) // an alert has nothing that JSON refuses
+		body, _ := json.Marshal(alerts) // marshalling alerts cannot fail
 		log := r.logOf(w.Handler, w.number.Load())
 		if err := r.post(w.webhook, content{body: body}, r.current().WebhookKey, log); err != nil {
 			count("failed", float32(events))

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Backlog returns how many events wait for handlers, and for how long the slowest handler has taken none of them.
+// Backlog returns how many events wait for handlers, and the longest time for which a queue with
+// waiting events has not moved.
 func (r *Runner) Backlog() (events int, stalled time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,30 +9,34 @@ import (
 	"github.com/swimguard/memberlist/internal/version"
 )
 
-// object is an object of JSON.
+// object is a JSON object.
 type object = map[string]any
 
-// The services count characters. These limits are in bytes, which are never fewer.
+// Slack and Discord limit a message by characters. Applying the same numbers to bytes is always
+// safe.
 const (
-	maxSlackText   = 3000 // of a section
+	maxSlackText   = 3000 // for one section block
 	maxDiscordText = 2000
 )
 
-// slackInterval is Slack's rate limit. Slack may accept a faster message, and never show it.
+// slackInterval is the time between two messages that Slack's rate limit requires. Slack may accept
+// a message that comes sooner, and never show it.
 const slackInterval = time.Second
 
-// discordUserAgent has the form without which Discord may block a request.
+// discordUserAgent returns a User-Agent in the format that Discord requires. Discord may block
+// requests with another format.
 func discordUserAgent() string {
 	return "DiscordBot (https://github.com/swimguard/memberlist, " + version.String() + ")"
 }
 
 var (
-	// slackEscaper keeps Slack from reading mentions and links, which stand between < and >.
+	// slackEscaper keeps Slack from interpreting text between < and > as a mention or a link.
 	slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 	cutEntity    = regexp.MustCompile(`&\w*…$`)
 )
 
-// slackBody is a message for an incoming webhook. Slack shows the block in the channel, and the text in notifications.
+// slackBody returns the message for a Slack incoming webhook. It has the text twice: Slack shows
+// "blocks" in the channel, and "text" in notifications.
 func slackBody(e *Event) ([]byte, error) {
 	text := cutEntity.ReplaceAllString(shorten(slackEscaper.Replace(e.summary()), maxSlackText), "…")
 	return json.Marshal(object{
@@ -41,7 +45,8 @@ func slackBody(e *Event) ([]byte, error) {
 	})
 }
 
-// discordBody is a message in a block of code, because Discord has no other plain text.
+// discordBody returns the message for a Discord webhook. The text is in a code block, because
+// Discord interprets all other text as Markdown.
 func discordBody(e *Event) ([]byte, error) {
 	const begin, end = "```\n", "\n```"
 	text := shorten(strings.ReplaceAll(e.summary(), "`", `\x60`), maxDiscordText-len(begin+end))

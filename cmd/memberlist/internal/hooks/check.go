@@ -15,8 +15,9 @@ import (
 	"strings"
 )
 
-// Obstacle says what will make h fail on this host, with advice. It is a reason to warn and not to refuse h, because a
-// line for the shell may expect a failure, and a file may be installed before the first event.
+// Obstacle returns an error, with advice, if h is likely to fail on this host. Callers should warn
+// and still accept h, because a shell command may expect a failure, and a missing file may be
+// installed before the first event.
 func (h Handler) Obstacle() error {
 	if h.webhook != nil {
 		if h.webhook.url.Scheme == "https" && !hasAuthorities() {
@@ -46,16 +47,18 @@ func hasAuthorities() bool {
 }
 
 var (
-	// plainWord matches the first word of a line, if the shell takes it as it is. One of the groups has its text.
+	// plainWord matches the first word of a shell command, if the shell would not expand it. One of
+	// the three capture groups has the word without its quotes.
 	plainWord = regexp.MustCompile(`^\s*(?:([\pL\pN_./+-]+)|'([^']+)'|"([^"$\x60\\]+)")(?:\s|$|[;&|<>])`)
 
-	// builtIn matches the words that a shell knows without a program.
+	// builtIn matches the shell's built-in commands and keywords, which need no program file.
 	builtIn = regexp.MustCompile(`^(\.|alias|case|cd|command|declare|echo|eval|exit|export|false|for|function|getopts|hash|if|kill|let|local|printf|pwd|read|readonly|return|set|shift|source|test|time|trap|true|type|ulimit|umask|unset|until|wait|while|\d+)$`)
 
 	isShell = regexp.MustCompile(`(^|/)(a|ba|da|k|z)?sh$`).MatchString
 )
 
-// plainWords returns the first words of a line for the shell, as far as their meaning is certain.
+// plainWords returns the leading words of a shell command, up to the first one that the shell might
+// interpret.
 func plainWords(line string) (words []string) {
 	if strings.Contains(line, "()") { // the line defines a function
 		return nil
@@ -71,7 +74,8 @@ func plainWords(line string) (words []string) {
 	return words
 }
 
-// checkScriptOfShell checks the file in a command such as "bash page.sh".
+// checkScriptOfShell checks the script file in a command such as "bash page.sh". It returns nil for
+// other commands.
 func checkScriptOfShell(words []string) error {
 	if len(words) < 2 || !isShell(words[0]) || strings.ContainsAny(words[1][:1], "-+") {
 		return nil
@@ -82,12 +86,13 @@ func checkScriptOfShell(words []string) error {
 	return checkText(words[1], readHead(words[1]))
 }
 
-// checkProgram says why the system cannot run a program. A shell also runs a script without #!.
+// checkProgram returns an error if the system cannot run the program name. byShell says that a
+// shell starts it, which also works for a script without #!.
 func checkProgram(name string, byShell bool) error {
 	path, err := exec.LookPath(name)
 	shellMayFindIt := runtime.GOOS == "windows" || errors.Is(err, exec.ErrDot)
 	if byShell && shellMayFindIt {
-		return nil // the shell finds other programs than LookPath does
+		return nil // the shell may find a program that LookPath does not
 	} else if err != nil {
 		return notRunnable(name, err)
 	}
@@ -98,18 +103,21 @@ func checkProgram(name string, byShell bool) error {
 	return checkFirstLine(name, head, byShell)
 }
 
-// checkFirstLine checks the #! and the interpreter of a program that begins with head.
+// checkFirstLine checks the #! line of a program, and the interpreter that it names. head is the
+// beginning of the file.
 func checkFirstLine(name string, head []byte, byShell bool) error {
 	first, _, _ := strings.Cut(string(head), "\n")
 	line, hasInterpreter := strings.CutPrefix(first, "#!")
 	words := strings.Fields(line)
 	if !hasInterpreter || len(words) == 0 {
-		if err := checkText(name, head); err != nil || byShell || bytes.IndexByte(head, 0) >= 0 { // a binary has zeros
+		// A file with a zero byte is a binary, and needs no #!.
+		if err := checkText(name, head); err != nil || byShell || bytes.IndexByte(head, 0) >= 0 {
 			return err
 		}
 		return fmt.Errorf("%s does not begin with #! and an interpreter; make #!/bin/sh its first line", name)
 	}
-	// Some interpreters, such as perl, ignore a carriage return behind an option.
+	// Check for Windows line ends only where they do harm. Some interpreters, such as perl, ignore
+	// a carriage return after an option.
 	viaEnv := filepath.Base(words[0]) == "env" && len(words) > 1 && !strings.HasPrefix(words[1], "-")
 	endsInInterpreter := len(words) == 1 && !strings.HasSuffix(line, " \r")
 	if endsInInterpreter || viaEnv || isShell(words[0]) {
@@ -120,7 +128,8 @@ func checkFirstLine(name string, head []byte, byShell bool) error {
 	return checkInterpreter(name, words, viaEnv)
 }
 
-// checkInterpreter checks that this host can run the words behind #!.
+// checkInterpreter checks that this host can run the interpreter of a script. words is the script's
+// first line after #!.
 func checkInterpreter(name string, words []string, viaEnv bool) error {
 	interpreters := words[:1]
 	if viaEnv && len(words) > 2 && runtime.GOOS == "linux" {
@@ -139,7 +148,8 @@ func checkInterpreter(name string, words []string, viaEnv bool) error {
 	return nil
 }
 
-// checkText finds the marks of an editor for Windows in the beginning of a script.
+// checkText returns an error if the beginning of a script shows a Windows text format: UTF-16, a
+// byte order mark or CRLF.
 func checkText(name string, head []byte) error {
 	switch first, _, _ := strings.Cut(string(head), "\n"); {
 	case strings.HasPrefix(first, "\xff\xfe") || strings.HasPrefix(first, "\xfe\xff"):
@@ -152,7 +162,7 @@ func checkText(name string, head []byte) error {
 	return nil
 }
 
-// notRunnable explains an error of exec.LookPath.
+// notRunnable turns an error of exec.LookPath into one that says what to do.
 func notRunnable(name string, err error) error {
 	switch info, errStat := os.Stat(name); {
 	case errors.Is(err, exec.ErrNotFound) && errStat == nil && !info.IsDir():
@@ -176,10 +186,11 @@ func notFound(name string) error {
 	return fmt.Errorf("%s: no such file; install it, or correct the path", name)
 }
 
-// maxHead is as much as Linux reads of a line with #!.
+// maxHead is how many bytes of a #! line Linux reads.
 const maxHead = 256
 
-// readHead returns the beginning of a regular file, or nil if it cannot be read. A binary needs no right to read it.
+// readHead returns the beginning of a regular file, or nil if it cannot be read. That is not an
+// error, because a binary can run without read permission.
 func readHead(path string) []byte {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil

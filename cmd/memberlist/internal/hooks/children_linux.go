@@ -8,7 +8,8 @@ import (
 	"unsafe"
 )
 
-// reapOrphans collects the orphans that end, until stop is called. Otherwise they would stay as zombies.
+// reapOrphans waits for inherited child processes as they exit, until stop is called. Otherwise
+// they would stay as zombies.
 func reapOrphans() (stop func()) {
 	if !inheritsOrphans() {
 		return func() {}
@@ -33,7 +34,8 @@ func reapOrphans() (stop func()) {
 	})
 }
 
-// inheritsOrphans reports whether this is process 1 or a subreaper; see prctl(2).
+// inheritsOrphans reports whether orphaned processes become children of this one. That is so for
+// process 1, and for a subreaper (prctl(2)).
 func inheritsOrphans() bool {
 	const getChildSubreaper = 37
 	var subreaper int32
@@ -41,7 +43,8 @@ func inheritsOrphans() bool {
 	return os.Getpid() == 1 || subreaper != 0
 }
 
-// reapOne collects the first child that has ended, unless childSet.wait needs its exit status. It reports whether it did.
+// reapOne reaps the first child that has exited, and reports whether it reaped one. It leaves a
+// child that the agent started, because childSet.wait needs that child's exit status.
 func (c *childSet) reapOne() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -51,7 +54,7 @@ func (c *childSet) reapOne() bool {
 		pid int32
 		_   [128]byte
 	}
-	const anyChild = 0 // P_ALL; with WNOWAIT the child stays as it is
+	const anyChild = 0 // P_ALL; WNOWAIT finds an exited child without reaping it
 	_, _, errno := syscall.Syscall6(syscall.SYS_WAITID, anyChild, 0, uintptr(unsafe.Pointer(&info)), syscall.WEXITED|syscall.WNOHANG|syscall.WNOWAIT, 0, 0)
 	if errno != 0 || info.pid == 0 || c.pids[int(info.pid)] {
 		return false

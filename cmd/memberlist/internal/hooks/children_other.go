@@ -2,5 +2,5 @@
 
 package hooks
 
-// reapOrphans does nothing, because only a container of Linux makes the agent process 1.
+// reapOrphans does nothing here, because the agent is process 1 only in a Linux container.
 func reapOrphans() (stop func()) { return func() {} }

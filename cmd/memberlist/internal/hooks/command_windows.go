@@ -8,18 +8,19 @@ import (
 	"syscall"
 )
 
-// serfShell is the shell for which Serf's handlers on Windows are written.
+// serfShell returns the command that runs line in cmd.exe, which Serf's handlers expect on Windows.
 func serfShell(line string) []string { return []string{"cmd", "/C", line} }
 
 var (
 	runsInCmd = regexp.MustCompile(`(?i)(\.bat|\.cmd|\\cmd\.exe)$`).MatchString
 
 	syntaxOfCmd       = regexp.MustCompile(`[&|<>^%!()"]`)
-	syntaxOfCmdInJSON = regexp.MustCompile(`[&|<>^%!()]`) // these occur only within strings
+	syntaxOfCmdInJSON = regexp.MustCompile(`[&|<>^%!()]`) // JSON has these only inside strings
 )
 
-// adaptToCmd prepares a command that cmd.exe will run, which includes every batch file. cmd.exe parses a line after it has
-// put the variables in. So the characters of its syntax are escaped in the variables that hold text from the network.
+// adaptToCmd prevents command injection if cmd.exe will run the command, as it does for every batch
+// file. cmd.exe expands variables before it parses a line, so its special characters are escaped in
+// the variables that hold text from the network.
 func adaptToCmd(cmd *exec.Cmd, h Handler) {
 	if path, _ := exec.LookPath(cmd.Path); !runsInCmd(path) {
 		return

@@ -18,10 +18,11 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// Event is what a handler is told.
+// Event is what a handler receives.
 type Event struct {
 	status.Event
-	Kind     string `json:"event"`    // one of kinds; in JSON it hides the name that package status uses
+	// Kind is an element of kinds. In JSON it replaces the field Event of status.Event.
+	Kind     string `json:"event"`
 	Observer string `json:"observer"` // this node; Runner.Handle sets it
 
 	cluster string // Settings.Cluster
@@ -30,8 +31,8 @@ type Event struct {
 	payload []byte
 	query   *serf.Query
 
-	// together has all members of the serf.MemberEvent in its first Event, because Serf's handlers get them in one call.
-	// The other Events have follows set.
+	// A serf.MemberEvent becomes one Event for each member, but Serf's handlers expect one call for
+	// all. So the first Event has them all in the field together, and the others have follows set.
 	together []Event
 	follows  bool
 }
@@ -67,7 +68,8 @@ func FromSerf(e serf.Event) (all []Event) {
 	return []Event{out}
 }
 
-// FromStatus returns an event about a member, a finding or a link. ok is false for all others.
+// FromStatus converts an event of package status. ok is false unless it is about a member, a
+// finding or a link.
 func FromStatus(e status.Event) (out Event, ok bool) {
 	kind, ok := map[string]string{"joined": "member-join", "left": "member-leave", "failed": "member-failed", "updated": "member-update"}[e.Event]
 	if !ok {
@@ -79,10 +81,11 @@ func FromStatus(e status.Event) (out Event, ok bool) {
 
 func (e Event) isMessage() bool { return e.Kind == "user" || e.Kind == "query" }
 
-// isPrivate reports whether the log must not quote a handler of e, which may repeat the payload or write an answer.
+// isPrivate reports whether a handler's output for e must stay out of the log, because it may
+// repeat the payload or be the answer to a query.
 func (e Event) isPrivate() bool { return e.query != nil || len(e.payload) > 0 }
 
-// loggable returns what the log may have of a script's output.
+// loggable returns a script's output for the log, or only its length if e is private.
 func (e Event) loggable(output []byte) string {
 	if e.isPrivate() && len(output) > 0 {
 		return fmt.Sprintf("(%d bytes, hidden because they may hold a payload)", len(output))
@@ -91,7 +94,7 @@ func (e Event) loggable(output []byte) string {
 }
 
 func (e Event) json() []byte {
-	data, _ := json.Marshal(e) // an Event has nothing that JSON refuses
+	data, _ := json.Marshal(e) // marshalling an Event cannot fail
 	return data
 }
 
@@ -115,17 +118,20 @@ func (e Event) input(ofSerf bool) (input []byte) {
 	case len(e.payload) == 0 || bytes.HasSuffix(e.payload, []byte("\n")):
 		return e.payload
 	}
-	return append(slices.Clip(e.payload), '\n') // the shell's read fails without it
+	return append(slices.Clip(e.payload), '\n') // the shell's read fails without a final newline
 }
 
-// maxVariable is below the 128 KiB at which Linux refuses to start a process.
+// maxVariable limits the size of MEMBERLIST_EVENT. Linux refuses to start a process with an
+// environment variable of 128 KiB.
 const maxVariable = 100 << 10
 
 var (
 	notInNames = regexp.MustCompile(`[^A-Z0-9_]`)
 	control    = regexp.MustCompile(`\p{Cc}`)
 
-	// notInherited matches the agent's settings, which may hold keys, and variables that would look like a part of this event.
+	// notInherited matches the environment variables that scripts do not inherit: the agent's
+	// settings, which may hold keys, and variables that a script would mistake for a part of the
+	// event.
 	notInherited = regexp.MustCompile(`^(MEMBERLIST_|SERF_(TAG|USER|QUERY)_|NOTIFY_SOCKET=)`)
 )
 
@@ -147,12 +153,13 @@ func (e Event) environment() []string {
 		set("SERF_QUERY_LTIME", e.ltime)
 	}
 	if len(e.json()) > maxVariable {
-		e.Finding = nil // it lists thousands of members; the standard input has it
+		e.Finding = nil // it may list thousands of members; standard input still has it
 	}
 	return append(env, "MEMBERLIST_EVENT="+string(e.json()))
 }
 
-// escape writes control characters as \t, \n or \x00, so that text from the network cannot begin a new field or line.
+// escape writes control characters as \t, \n or \x00, so that text from the network cannot begin a
+// new field or line.
 func escape(text string) string {
 	return control.ReplaceAllStringFunc(text, func(c string) string { return strings.Trim(strconv.Quote(c), `"`) })
 }

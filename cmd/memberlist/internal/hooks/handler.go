@@ -42,15 +42,16 @@ func (f Filter) Matches(kind, topic string) bool {
 
 // Handler is a script or a webhook, and the events for which it is called.
 type Handler struct {
-	text    string // what was parsed
+	text    string // the argument of Parse, plus a template's text
 	filter  Filter
 	command []string // nil for a webhook
-	line    string   // what the shell gets; empty for a program
-	ofSerf  bool     // it shares one queue with Serf's other handlers
+	line    string   // the shell command; empty if no shell is used
+	ofSerf  bool     // a Serf-style handler; all of these share one queue
 	webhook *webhook
 }
 
-// filterPrefix does not match the = in a command's arguments or in a URL.
+// filterPrefix matches the "EVENTS=" at the start of a handler. It does not match up to a = in a
+// command's arguments or in a URL.
 var filterPrefix = regexp.MustCompile(`^(|[\w*-]+|[\w*-]+,[^=]*|(user|query):[^=]*)=`)
 
 func cutFilter(text string) (filter, target string) {
@@ -58,8 +59,9 @@ func cutFilter(text string) (filter, target string) {
 	return strings.TrimSuffix(prefix, "="), strings.TrimSpace(text[len(prefix):])
 }
 
-// Parse reads [EVENTS=]TARGET. TARGET is a program with its arguments, sh: or serf: and a line for the shell, or a
-// webhook. The error does not repeat a URL or an argument, because these often hold a secret.
+// Parse reads a handler in the form [EVENTS=]TARGET. TARGET is a program with its arguments, a
+// shell command after "sh:" or "serf:", or a webhook. The error does not repeat a URL or an
+// argument, because these often hold a secret.
 func Parse(text string) (handler Handler, err error) {
 	filter, target := cutFilter(text)
 	handler.filter, err = ParseFilter(filter)
@@ -85,7 +87,7 @@ func Parse(text string) (handler Handler, err error) {
 		if err != nil {
 			return handler, err
 		}
-		handler.text += handler.webhook.source // an edited template makes another handler
+		handler.text += handler.webhook.source // so that Set replaces the handler if its template changed
 		if handler.webhook.format == "alertmanager" && !handler.filter.raisesAlerts() {
 			err = errors.New("an alert for Alertmanager begins with member-failed, trouble or link-slow; name one of these events, or none")
 		}
@@ -103,8 +105,9 @@ func (h Handler) Program() string {
 	return ""
 }
 
-// OfSerf turns one of Serf's event_handlers into a text for Parse. As under Serf, it runs in a shell, gets only Serf's
-// events, and takes turns with the others of its kind.
+// OfSerf converts an entry of Serf's event_handlers into the syntax of Parse. As under Serf, the
+// handler runs in a shell, gets only Serf's events, and never runs at the same time as another such
+// handler.
 func OfSerf(text string) string {
 	filter, target := cutFilter(text)
 	elements := strings.Split(cmp.Or(filter, "*"), ",")
@@ -140,12 +143,13 @@ func (h Handler) Answers(query string) bool {
 	return h.command != nil && slices.Contains(h.filter, "query:"+query)
 }
 
-// NeedsMap reports whether h's filter names an event that comes from the map.
+// NeedsMap reports whether h's filter names an event that comes from the latency map.
 func (h Handler) NeedsMap() bool {
 	return slices.Contains(h.filter, "trouble") || slices.Contains(h.filter, "recovered")
 }
 
-// String leaves out the URL and the arguments.
+// String returns the filter and the program's name. It leaves out the URL and the arguments, which
+// may hold secrets.
 func (h Handler) String() string {
 	target := "webhook"
 	if h.command != nil {

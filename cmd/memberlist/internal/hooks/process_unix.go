@@ -12,12 +12,13 @@ import (
 
 func shell(line string) []string { return []string{"/bin/sh", "-c", line} }
 
-// ownGroup lets signals reach the processes that a script starts.
+// ownGroup puts a script into its own process group, so that signals also reach its children.
 func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func terminateGroup(leader *os.Process) error { return syscall.Kill(-leader.Pid, syscall.SIGTERM) }
 
-// killGroup waits until the group is empty, and kills what is left of it at the deadline.
+// killGroup waits until all processes of the group have ended, and kills those that remain at the
+// deadline.
 func killGroup(leader *os.Process, deadline time.Time) {
 	for syscall.Kill(-leader.Pid, 0) == nil {
 		if time.Now().After(deadline) {
@@ -31,8 +32,9 @@ func killGroup(leader *os.Process, deadline time.Time) {
 // maxPipe is the most that a pipe holds, unless root has enlarged it.
 const maxPipe = 1 << 20
 
-// release takes over the output of a call that has ended, while a process still keeps the pipe open.
-// It ends the copying into out, adds what the script has left in the pipe, and has the rest thrown away.
+// release handles the output pipe of a finished script when a background process still holds the
+// pipe open. It stops the copying into out, adds what is already in the pipe, and discards all
+// later output.
 func release(pipe *os.File, copied <-chan struct{}, out io.Writer) {
 	pipe.SetReadDeadline(time.Unix(1, 0))
 	<-copied
@@ -45,8 +47,9 @@ func release(pipe *os.File, copied <-chan struct{}, out io.Writer) {
 			return true
 		})
 	}
-	// A writer without a reader dies of SIGPIPE. The reader is a process, so that a service outlives the agent too.
-	// The reader and the goroutine end with the last writer.
+	// Keep reading, or the background process would die of SIGPIPE. Use cat as the reader, so that
+	// a service which the script started also survives the agent's exit. cat and the goroutine end
+	// when the last writer closes the pipe.
 	cat := exec.Command("cat")
 	cat.Stdin = pipe
 	cat.Env = []string{}

@@ -15,11 +15,12 @@ var (
 	anyWord       = regexp.MustCompile(`\S+`)
 )
 
-// cutProgram splits a command that begins with a word. certain says that the program stands in quotes or is a
-// file, so that none of its characters is meant for a shell.
+// cutProgram splits a non-empty command into the program and its arguments. certain is true if the
+// program is quoted or names an existing file, so that none of its characters is shell syntax.
 //
-// A path with blanks often arrives without its quotes, because the user's shell has removed them. The longest
-// path that exists counts, so that a C:\Program.exe cannot take the place of what is in C:\Program Files.
+// A path with spaces often arrives without its quotes, because the user's shell has removed them.
+// The longest prefix that is an existing file wins, so that C:\Program.exe cannot be run instead of
+// a program in C:\Program Files.
 func cutProgram(command string) (program, arguments string, certain bool) {
 	if m := quotedProgram.FindStringSubmatch(command); m != nil {
 		return m[1] + m[2], command[len(m[0]):], true
@@ -27,7 +28,8 @@ func cutProgram(command string) (program, arguments string, certain bool) {
 	words := anyWord.FindAllStringIndex(command, -1)
 	first := words[0][1]
 	for _, word := range slices.Backward(words) {
-		// Windows resolves ".." without looking at the folder before it, so an argument could lead to another file.
+		// Refuse ".." after the first word. Windows resolves it without checking that the folder
+		// before it exists, so an argument could select another file.
 		if path := command[:word[1]]; !strings.Contains(path[first:], "..") && isPathOfFile(path) {
 			return path, command[len(path):], true
 		}
@@ -46,7 +48,8 @@ func isPathOfFile(path string) bool {
 	return err == nil
 }
 
-// parseCommand returns a program that can run, and its arguments.
+// parseCommand splits a command that runs without a shell into the program and its arguments. It
+// fails if the command needs a shell, or the program cannot run.
 func parseCommand(command string) ([]string, error) {
 	const ofShell = "|;<>$`'\""
 	program, arguments, certain := cutProgram(command)

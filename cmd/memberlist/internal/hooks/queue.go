@@ -8,29 +8,33 @@ import (
 )
 
 const (
-	// maxQueue is how many events wait for one handler.
+	// maxQueue is how many events may wait for one handler.
 	maxQueue = 1024
 
-	// maxSerfQueue is how many events wait for Serf's handlers. These keep lists of servers, so the joins of a whole
-	// large cluster must fit.
+	// maxSerfQueue is how many events may wait for Serf's handlers. Such handlers often maintain
+	// lists of servers, so the queue must hold a join for every member of a large cluster.
 	maxSerfQueue = 16 * maxQueue
 )
 
-// queue has the events that wait. It is filled and closed under Runner.mu.
+// queue holds the events that wait for a handler. push and close are called under Runner.mu. Below,
+// a "message" is a user event or a query.
 type queue struct {
 	size int
 
-	// alertsFirst is for a webhook. Its service may take only two events a second, and each start brings a join for
-	// every member. So alerts overtake, and maxSerfQueue events other than messages fit.
+	// alertsFirst puts the events that begin an alert first, and raises the limit for events other
+	// than messages to maxSerfQueue. Webhooks need it: a service may accept only two events a
+	// second, and each start of the agent queues a join for every member.
 	alertsFirst bool
 
-	dropped atomic.Int64 // since the last line in the log
+	dropped atomic.Int64 // events dropped since the last warning in the log
 
-	mu          sync.Mutex
-	changed     sync.Cond
-	urgent      []*Event // with alertsFirst: the alerts, each behind the earlier events about its subject
+	mu      sync.Mutex
+	changed sync.Cond
+	// urgent is used only with alertsFirst. It has the events that begin an alert, each preceded by
+	// the earlier events about the same member or finding.
+	urgent      []*Event
 	normal      []*Event
-	nonMessages int // waiting events other than user events and queries
+	nonMessages int // how many waiting events are not messages
 	closed      bool
 	movedAt     time.Time // when an event was last taken, or came into the empty queue
 }
@@ -48,8 +52,9 @@ func (q *queue) close() {
 	q.changed.Broadcast()
 }
 
-// push never waits. A full queue drops its oldest event, an urgent one last. It drops e itself if e is a message and an
-// alert waits, because a flood of messages must not hide a failure.
+// push adds e, and never blocks. A full queue drops its oldest normal event, or its oldest urgent
+// one if there is no other. But if e is a message and other kinds of events wait, it drops e,
+// because a flood of messages must not hide a failure.
 func (q *queue) push(e *Event) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -80,7 +85,8 @@ func (q *queue) push(e *Event) {
 	q.changed.Signal()
 }
 
-// shift takes the oldest event of the first list that has one, or returns nil. It expects the lock.
+// shift removes and returns the oldest event of the first non-empty list, or returns nil. The
+// caller holds q.mu.
 func (q *queue) shift(lists ...*[]*Event) *Event {
 	for _, list := range lists {
 		if events := *list; len(events) > 0 {

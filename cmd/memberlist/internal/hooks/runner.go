@@ -1,11 +1,11 @@
 // Package hooks calls the agent's scripts and webhooks when something happens in the cluster.
 //
-//	handler.go, check.go   what to call, and for which events; what would keep it from running
-//	event.go, alert.go     what it is told: environment, standard input, JSON; the alert that an event begins or ends
-//	runner.go, queue.go    the handlers at work; the events that wait for them
-//	script.go, webhook.go  one call
-//	children.go            the processes that this one must wait for, among them orphans
-//	chat.go, template.go   the bodies for Slack and Discord; those that a user has written
+//	handler.go, check.go   what to call, and for which events; checks that it can run
+//	event.go, alert.go     a handler's input: environment, standard input, JSON; alerts
+//	runner.go, queue.go    running the handlers; the events that wait for them
+//	script.go, webhook.go  one call of a script or a webhook
+//	children.go            waiting for child processes, including orphans
+//	chat.go, template.go   request bodies for Slack and Discord; the user's own templates
 //	alertmanager.go        the alerts that are firing
 package hooks
 
@@ -27,51 +27,53 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// queryProcesses is how many queries a script answers at a time, beside its one process for other events. Queries
-// have a queue of their own, because they have a deadline and no order.
+// queryProcesses is how many processes of one script may answer queries at the same time, in
+// addition to the one for other events. Queries have their own queue, because they have a deadline
+// and need no order.
 const queryProcesses = 3
 
-// Settings are what a Runner can change while it runs.
+// Settings are the options of a Runner, which can be changed while it runs.
 type Settings struct {
 	Handlers    []Handler
-	Timeout     time.Duration // of a script
-	SerfTimeout time.Duration // of one of Serf's handlers; 0: none
-	Cluster     string        // its name in alerts; may be empty
+	Timeout     time.Duration // for one call of a script
+	SerfTimeout time.Duration // the same for Serf's handlers; 0 means no limit
+	Cluster     string        // the cluster's name in alerts; may be empty
 	Env         []string      // NAME=VALUE, added to the environment of scripts
-	WebhookKey  []byte        // empty: no signature
+	WebhookKey  []byte        // the HMAC key for request bodies; empty means no signature
 }
 
 // Runner calls handlers. Its methods may be called from any goroutine, and only Close waits.
 type Runner struct {
 	log       *slog.Logger
 	transport http.RoundTripper
-	grace     time.Duration // from TERM to KILL
+	grace     time.Duration // the time between SIGTERM and SIGKILL
 
-	ctx     context.Context // ends the calls that are under way
+	ctx     context.Context // cancelled to stop the running calls
 	cancel  context.CancelFunc
-	open    context.Context // ends when Close begins, and with it the pauses between messages
+	open    context.Context // cancelled when Close begins, which ends webhook.interval waits
 	closing context.CancelFunc
 	loops   sync.WaitGroup // callLoop, serfLoop and alertLoop
 
 	stopReaping func()
-	undelivered atomic.Int64 // calls that Close has cut off
+	undelivered atomic.Int64 // calls that were skipped because Close timed out
 
 	mu       sync.Mutex
 	settings Settings
 	workers  map[string]*worker // by Handler.text; nil after Close
-	serf     *queue             // of all of Serf's handlers; nil until there is one
+	serf     *queue             // shared by Serf's handlers; nil until one is set
 }
 
-// worker has the queues of one handler. They are filled and closed under Runner.mu.
+// worker has the queues of one handler. Events are added, and the queues closed, under Runner.mu.
 type worker struct {
 	Handler
 	events, queries *queue       // nil for Alertmanager
-	alerts          *alertSet    // nil for all others
-	number          atomic.Int64 // its place in Settings.Handlers, from 1; 0 when it was removed
+	alerts          *alertSet    // nil except for Alertmanager
+	number          atomic.Int64 // position in Settings.Handlers, from 1; 0 once removed
 }
 
-// New returns a Runner without handlers. If this process inherits orphans, the Runner collects them until Close, and
-// no other package may start a process.
+// New returns a Runner without handlers. If this process inherits orphans, as process 1 does, the
+// Runner reaps them until Close. No other package may then start a process, because the Runner
+// would reap it too.
 func New(log *slog.Logger) *Runner {
 	r := &Runner{log: log, transport: http.DefaultTransport, grace: 5 * time.Second, workers: map[string]*worker{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
@@ -87,7 +89,8 @@ func count(result string, n float32) {
 	metrics.IncrCounterWithLabels([]string{"memberlist", "handler", "events_total"}, n, []metrics.Label{{Name: "result", Value: result}})
 }
 
-// Set replaces the settings. An unchanged handler keeps its queue. A removed handler finishes only its current call.
+// Set replaces the settings. An unchanged handler keeps its queue. A removed handler finishes only
+// its current call.
 func (r *Runner) Set(s Settings) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -173,7 +176,7 @@ func (r *Runner) Handle(e Event, self string, tags map[string]string) {
 	}
 }
 
-// callLoop ends when its queue is closed and empty.
+// callLoop calls the handler of w for each event in q, until q is closed and empty.
 func (r *Runner) callLoop(w *worker, q *queue) {
 	for e := range q.all {
 		number := w.number.Load()
@@ -190,9 +193,9 @@ func (r *Runner) callLoop(w *worker, q *queue) {
 	}
 }
 
-// serfLoop calls Serf's handlers one at a time: by the order of events, and for one event by the order of the settings.
-// As under Serf, each element of a filter that matches makes a call, and so does a query whose time has run out.
-// The loop ends when its queue is closed and empty.
+// serfLoop runs the Serf-style handlers one at a time: for each event, in the order of
+// Settings.Handlers. As under Serf, a handler runs once for each matching element of its filter,
+// even for an expired query. The loop ends when its queue is closed and empty.
 func (r *Runner) serfLoop() {
 	for e := range r.serf.all {
 		for i, h := range r.current().Handlers {
@@ -205,7 +208,7 @@ func (r *Runner) serfLoop() {
 	}
 }
 
-// logOf returns the log for the lines about one handler.
+// logOf returns a logger that names the handler in each line.
 func (r *Runner) logOf(h Handler, number int64) *slog.Logger {
 	return r.log.With("handler", fmt.Sprintf("#%d %v", number, h))
 }
@@ -234,7 +237,8 @@ func (r *Runner) deliver(h Handler, number int64, e *Event, q *queue) {
 	}
 }
 
-// expired is false for the zero deadline of a query that another handler has answered.
+// expired reports whether a query's deadline has passed. The deadline is zero, and never passes,
+// once another handler has answered the query.
 func expired(deadline time.Time) bool { return !deadline.IsZero() && time.Now().After(deadline) }
 
 func (r *Runner) call(h Handler, e *Event, log *slog.Logger) (output []byte, err error) {
@@ -253,23 +257,25 @@ func (r *Runner) call(h Handler, e *Event, log *slog.Logger) (output []byte, err
 	return output, err
 }
 
-// answer sends the output of a script to the member that asks.
+// answer sends a script's output as the response to the query q.
 func answer(h Handler, q *serf.Query, output []byte) error {
-	if len(output) == maxOutput && !h.ofSerf { // Serf sends the end of a longer output
+	if len(output) == maxOutput && !h.ofSerf { // truncated; only Serf's handlers send that
 		return fmt.Errorf("the answer is not sent: it must have less than %d bytes, and fit -query-response-size-limit", maxOutput)
 	}
 	err := q.Respond(output)
-	if err == nil || errors.Is(err, serf.ErrResponded) { // the first answer counts
+	if err == nil || errors.Is(err, serf.ErrResponded) { // only the first answer is sent
 		return nil
 	}
 	if size, ok := backport.AsType[*serf.SizeError](err); ok {
 		return fmt.Errorf("the answer is not sent: it takes %d bytes, and may take %d; raise -query-response-size-limit on all agents", size.Size, size.Limit)
 	}
-	return fmt.Errorf("the answer is not sent: %w", errors.Unwrap(err)) // Respond calls every query a key query
+	// Unwrap the error, because the text of Respond's error calls every query a key query.
+	return fmt.Errorf("the answer is not sent: %w", errors.Unwrap(err))
 }
 
-// Close lets the handlers work on their queues until patience has passed. Then it stops them as after a timeout, and
-// waits until they have ended. A script without a timeout is left running.
+// Close lets the handlers work through their queues for at most timeout. Then it stops the running
+// calls as if they had timed out, and waits until they have ended. A script that has no time limit
+// of its own is left running.
 func (r *Runner) Close(timeout time.Duration) {
 	r.mu.Lock()
 	for _, w := range r.workers {

@@ -16,8 +16,9 @@ import (
 
 var errAbandoned = errors.New("the agent stops, and the script goes on without it")
 
-// run runs a script, and returns the end of its standard output and error. Nothing of the event becomes
-// a part of the command line. The call ends with the script, and the processes that it leaves behind live on.
+// run runs a script, and returns the last maxOutput bytes of its standard output and error. No part
+// of the event goes into the command line. run returns when the script exits, and leaves its
+// background processes running.
 func (r *Runner) run(handler Handler, event *Event, settings Settings) (output []byte, err error) {
 	ctx, timeout := r.ctx, settings.Timeout
 	if handler.ofSerf {
@@ -28,7 +29,7 @@ func (r *Runner) run(handler Handler, event *Event, settings Settings) (output [
 	if timeout > 0 {
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()
-	} else { // as under Serf, the script outlives the agent, which it may be restarting
+	} else { // as under Serf, the script outlives the agent, because it may be restarting the agent
 		ctx = context.Background()
 		abandon = r.ctx.Done()
 	}
@@ -47,7 +48,7 @@ func (r *Runner) run(handler Handler, event *Event, settings Settings) (output [
 	if err != nil {
 		return nil, err
 	}
-	if timeout > 0 { // a slow start takes nothing from the script's time
+	if timeout > 0 { // the timeout begins now, so a slow start does not shorten it
 		defer time.AfterFunc(timeout, cancel).Stop()
 	}
 	ended := make(chan error, 1)
@@ -64,18 +65,20 @@ func (r *Runner) run(handler Handler, event *Event, settings Settings) (output [
 	return collect(), err
 }
 
-// linger is how long the output of a script may lag behind its end, such as through a tee in the background.
+// linger is how long to wait for more output after a script has exited, for example from a tee in
+// the background.
 const linger = 100 * time.Millisecond
 
-// startWithPipes starts cmd. At the end of the call, collect must be called, and returns the output.
-// The pipes are our own, because package exec waits for every process that has inherited one of its pipes.
+// startWithPipes starts cmd with input on its standard input. When the script has ended, the caller
+// must call collect, which returns the output. The pipes of package exec are not used, because Wait
+// would block until every process that inherited them has ended.
 func startWithPipes(cmd *exec.Cmd, input []byte) (collect func() []byte, err error) {
 	stdin, feed, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer stdin.Close()
-	go func() { // ends when the pipe has taken the input, or has no reader
+	go func() { // ends when the input is written, or the pipe has no reader
 		feed.Write(input)
 		feed.Close()
 	}()
@@ -93,7 +96,7 @@ func startWithPipes(cmd *exec.Cmd, input []byte) (collect func() []byte, err err
 	}
 	out := new(tail)
 	copied := make(chan struct{})
-	go func() { // ends with the last writer, or by release
+	go func() { // ends when the last writer closes the pipe, or release stops it
 		io.Copy(out, output)
 		close(copied)
 	}()

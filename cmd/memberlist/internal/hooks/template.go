@@ -16,14 +16,15 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// A template has a small part of the syntax of text/template. That package would make the command 2 MB larger,
-// because it keeps the linker from removing unused methods.
+// Webhook templates support a small subset of the syntax of text/template. That package is not
+// used, because it keeps the linker from removing unused methods, which would make the command 2 MB
+// larger.
 var (
 	choice = regexp.MustCompile(`(?s){{ *if \.Resolved *}}(.*?)(?:{{ *else *}}(.*?))?{{ *end *}}`)
 	action = regexp.MustCompile(`{{([^{}"\n]*)(}})?`)
 )
 
-// The limits are those of PagerDuty, in bytes.
+// These are PagerDuty's limits for an alert's summary and key, in bytes.
 const (
 	maxSummary = 1024
 	maxKey     = 255
@@ -47,8 +48,8 @@ func fieldsOf(e *Event) map[string]string {
 	}
 }
 
-// fill returns the body that a template makes of e. Each value is escaped for a place between the quotes of a JSON
-// string, and is not searched for actions, so that text from the network cannot add to the body.
+// fill expands a template for e. Each value is escaped for use inside a JSON string, and is not
+// expanded again, so that text from the network cannot change the structure of the body.
 func fill(template string, e *Event) (body []byte, err error) {
 	branch := "$2"
 	fields := fieldsOf(e)
@@ -65,7 +66,7 @@ func fill(template string, e *Event) (body []byte, err error) {
 		if err == nil && !(known && closed) {
 			err = fmt.Errorf("%.40q is unknown; use {{if .Resolved}}A{{else}}B{{end}}, {{.Tags.KEY}} or one of %s", found, strings.Join(slices.Sorted(maps.Keys(fields)), " "))
 		}
-		quoted, _ := json.Marshal(value) // JSON refuses no string
+		quoted, _ := json.Marshal(value) // marshalling a string cannot fail
 		return string(quoted[1 : len(quoted)-1])
 	})
 	body = []byte(strings.TrimSpace(text))
@@ -77,13 +78,14 @@ func fill(template string, e *Event) (body []byte, err error) {
 	return body, nil
 }
 
-// cutTemplate splits FILE URL. The name of the file may have blanks.
+// cutTemplate splits "FILE URL" at the last space or tab, so the file name may contain spaces.
 func cutTemplate(target string) (file, url string) {
 	blank := strings.LastIndexAny(target, " \t")
 	return strings.TrimSpace(target[:blank+1]), target[blank+1:]
 }
 
-// TemplateFile returns the template that a text for Parse names, or "".
+// TemplateFile returns the path of the template that a handler uses, or "". text is in the syntax
+// of Parse.
 func TemplateFile(text string) (file string) {
 	_, target := cutFilter(text)
 	if rest, ok := strings.CutPrefix(target, "template:"); ok {
@@ -92,7 +94,8 @@ func TemplateFile(text string) (file string) {
 	return file
 }
 
-// readTemplate returns the text of a file. It tries the beginning and the end of an alert, so that a mistake shows at the start.
+// readTemplate reads a template file. It expands the template for the beginning and the end of a
+// sample alert, so that a mistake is reported when the agent starts.
 func readTemplate(path string) (string, error) {
 	template, err := usertext.ReadFile(path)
 	if err != nil {

@@ -23,15 +23,15 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// webhook is a URL, and the form of what is sent to it.
+// webhook is a URL, and the format of the requests that are sent to it.
 type webhook struct {
 	url    *url.URL
 	format string
 	body   func(*Event) ([]byte, error) // nil for Alertmanager; an empty body is not sent
 	source string                       // the text of a template
 
-	userAgent string        // empty for the usual one
-	interval  time.Duration // the pause behind each message
+	userAgent string        // empty means "memberlist"
+	interval  time.Duration // how long to wait after each message
 }
 
 var formatPrefix = regexp.MustCompile(`^(json|alertmanager|slack|discord|template):`)
@@ -39,7 +39,7 @@ var formatPrefix = regexp.MustCompile(`^(json|alertmanager|slack|discord|templat
 // alertsPath is where Alertmanager takes alerts.
 const alertsPath = "/api/v2/alerts"
 
-// parseWebhook reads URL, FORMAT:URL or template:FILE URL.
+// parseWebhook parses a target in the form "URL", "FORMAT:URL" or "template:FILE URL".
 func parseWebhook(target string) (hook *webhook, err error) {
 	prefix := formatPrefix.FindString(target)
 	hook = &webhook{format: strings.TrimSuffix(prefix, ":")}
@@ -77,7 +77,8 @@ func parseWebhook(target string) (hook *webhook, err error) {
 	return hook, err
 }
 
-// formatOf knows the addresses of the services that cannot read the agent's own JSON.
+// formatOf chooses the format for a URL without a format prefix. It recognises Alertmanager, Slack
+// and Discord, which cannot read the agent's own JSON.
 func formatOf(u *url.URL) string {
 	host := strings.ToLower(u.Hostname())
 	path := strings.TrimSuffix(u.Path, "/")
@@ -96,21 +97,23 @@ func formatOf(u *url.URL) string {
 const (
 	postTimeout = 5 * time.Second
 
-	// maxRetryTime is how long a webhook can put one event off with Retry-After or the status 429.
+	// maxRetryTime is how long one event is retried at most, if the webhook keeps answering with
+	// Retry-After or status 429.
 	maxRetryTime = time.Hour
 )
 
-// retryDelays lie between the attempts for which the webhook names no time.
+// retryDelays are the waits between attempts, unless the webhook sends Retry-After.
 var retryDelays = [...]time.Duration{time.Second, 4 * time.Second, 16 * time.Second}
 
-// content is what a webhook gets.
+// content is the body of a request to a webhook.
 type content struct {
 	body    []byte
-	private bool // errors leave out the text of a refusal, which may quote body
+	private bool // errors must omit the response text, which may quote body
 }
 
-// post sends a body to a webhook, up to four times. An answer with Retry-After does not count among those.
-// A rate limit can outlast all pauses, so after the status 429 the last pause is repeated.
+// post sends c to a webhook, with up to four attempts. An attempt that is answered with Retry-After
+// is not counted. A rate limit can outlast all retryDelays, so status 429 is retried with the last
+// delay until maxRetryTime.
 func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) error {
 	header := http.Header{"Content-Type": {"application/json"}, "User-Agent": {cmp.Or(to.userAgent, "memberlist")}, "Idempotency-Key": {rand.Text()}}
 	if len(key) > 0 {
@@ -142,21 +145,21 @@ func (r *Runner) post(to *webhook, c content, key []byte, log *slog.Logger) erro
 	}
 }
 
-// statusError is the HTTP status of a refusal.
+// statusError is the HTTP status of a request that the webhook has refused.
 type statusError int
 
 func (s statusError) Error() string {
 	return fmt.Sprintf("the answer is %d %s", int(s), http.StatusText(int(s)))
 }
 
-// postOnce reports whether a further attempt can help, and the pause that the webhook asks for, if any. It follows no
-// redirect, because most turn the POST into a GET.
+// postOnce sends one request. It reports whether a retry can help, and how long the webhook asks to
+// wait, or 0. It follows no redirect, because most redirects turn the POST into a GET.
 func (r *Runner) postOnce(to *url.URL, header http.Header, c content) (again bool, pause time.Duration, err error) {
 	request, err := http.NewRequestWithContext(r.ctx, http.MethodPost, to.String(), bytes.NewReader(c.body))
 	if err != nil {
 		return false, 0, withoutAddress(err, to)
 	}
-	request.Header = header.Clone() // the client adds to it
+	request.Header = header.Clone() // the HTTP client modifies the header
 	client := http.Client{Transport: r.transport, Timeout: postTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	answer, err := client.Do(request)
 	if err != nil {
@@ -175,15 +178,19 @@ func (r *Runner) postOnce(to *url.URL, header http.Header, c content) (again boo
 	return again, retryAfter(answer.Header), err
 }
 
-// retryAfter returns the pause that an answer asks for, from a second to maxRetryTime, or else 0 (RFC 9110, 10.2.3).
+// retryAfter returns the delay that a response asks for (RFC 9110, 10.2.3), limited to between a
+// second and maxRetryTime. It returns 0 if the response asks for none.
 func retryAfter(header http.Header) time.Duration {
 	value := header.Get("Retry-After")
-	if value != "" && header.Get("X-RateLimit-Scope") != "shared" { // old versions of Discord's API give Retry-After in milliseconds
+	// Prefer Discord's own header, because old versions of its API give Retry-After in
+	// milliseconds.
+	if value != "" && header.Get("X-RateLimit-Scope") != "shared" {
 		value = cmp.Or(header.Get("X-RateLimit-Reset-After"), value)
 	}
 	seconds, err := strconv.ParseFloat(value, 64)
 	if date, errDate := http.ParseTime(value); errDate == nil {
-		now, errNow := http.ParseTime(header.Get("Date")) // the webhook's clock may differ from ours
+		// Use the webhook's own time, because its clock may differ from ours.
+		now, errNow := http.ParseTime(header.Get("Date"))
 		if errNow != nil {
 			now = time.Now()
 		}
@@ -195,13 +202,15 @@ func retryAfter(header http.Header) time.Duration {
 }
 
 const (
-	maxReason = 500 // bytes of a refusal in the log
+	maxReason = 500 // bytes of an error response that are logged
 
-	// minToken is the length from which a part of a URL may be a token. Words such as "webhooks" are shorter.
+	// minToken is the shortest part of a URL that is treated as a secret token. Words such as
+	// "webhooks" are shorter.
 	minToken = 9
 )
 
-// readReason returns the beginning of a refusal as one line, without the parts of the URL that it repeats.
+// readReason returns the beginning of an error response as one line. It hides the parts of the URL
+// that the response repeats, because they may be secret.
 func readReason(body io.Reader, to *url.URL) string {
 	data, _ := io.ReadAll(io.LimitReader(body, 16*maxReason))
 	password, _ := to.User.Password()
@@ -220,7 +229,8 @@ func readReason(body io.Reader, to *url.URL) string {
 	return shorten(human.Text(strings.Join(strings.Fields(reason), " ")), maxReason)
 }
 
-// withoutAddress returns the cause of err, because the errors around it name the URL and its IP address.
+// withoutAddress returns the innermost cause of err, without the host name. The wrapping errors are
+// dropped, because they contain the URL, which may be secret, and its IP address.
 func withoutAddress(err error, to *url.URL) error {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)

@@ -14,7 +14,8 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// nameAndPayload returns the part of a request that events and queries share. kind is "An event" or "A query".
+// nameAndPayload returns the part of a request that events and queries share. kind is "An event" or
+// "A query".
 func nameAndPayload(kind string, args []string) (fields, error) {
 	switch len(args) {
 	case 0:
@@ -48,10 +49,13 @@ type queryRecord struct {
 	Payload    []byte
 }
 
-// followQuery passes the acks and answers of the open query to each, until the query ends.
+// followQuery passes the acks and answers of the running query to the callback each, until the
+// query ends.
 func (s *session) followQuery(each func(queryRecord)) (interrupted bool) {
 	return follow(s, func(r queryRecord) bool {
-		if r.From == "" { // "done", or one of the empty records that Serf's agent may send before it
+		// A record without a sender ends the query. It is "done", or one of the empty records that
+		// Serf's agent may send before that.
+		if r.From == "" {
 			return false
 		}
 		each(r)
@@ -106,7 +110,7 @@ func (s *session) printAnswers(name string, asJSON, withAcks bool) error {
 		case "ack":
 			acks = append(acks, r.From)
 			s.say("Ack from '%s'", human.Text(r.From))
-		case "response": // scripts need the answer as it is, with all its lines
+		case "response": // scripts need the answer unchanged, with all its lines
 			answers[r.From] = string(r.Payload)
 			count++
 			s.say("Response from '%s': %s", human.Text(r.From), s.harmless(strings.TrimSuffix(string(r.Payload), "\n")))
@@ -168,7 +172,7 @@ func (s *session) reachability(verbose bool) error {
 	return s.evaluateAcks(alive, acks)
 }
 
-// evaluateAcks compares the living members with the number of acks from each name.
+// evaluateAcks prints the duplicate, unexpected and missing acks.
 func (s *session) evaluateAcks(alive, acks map[string]int) (err error) {
 	complain := func(heading string, names []string, advice string) {
 		if len(names) > 0 {

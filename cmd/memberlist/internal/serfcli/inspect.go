@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/serf"
 )
 
-// stats returns facts about the agent, by section and name.
+// stats returns the agent's statistics, by section and name.
 func (s *session) stats() (facts map[string]map[string]string, err error) {
 	err = s.call("stats", nil, &facts, "Error querying agent")
 	return facts, err
@@ -61,7 +61,7 @@ func (s *session) monitor(level string) error {
 	return refusal("\nRemote side ended the monitor! The agent has stopped, or the connection broke.")
 }
 
-// release is the release of Serf whose command this package follows.
+// release is the version of Serf whose command this package is compatible with.
 const release = "0.11.0"
 
 var versionSubcommand = subcommand{

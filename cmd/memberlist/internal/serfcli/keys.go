@@ -8,14 +8,14 @@ import (
 	"slices"
 )
 
-// keyReply is the agent's reply to the commands for keys.
+// keyReply is the agent's reply to the RPC commands that list or change keys.
 type keyReply struct {
 	Messages map[string]string // by member
 	Keys     map[string]int    // how many members have each key
 	NumNodes int
 }
 
-// keyStep is what a flag of the verb keys does and prints.
+// keyStep describes one flag of "serf keys": its name, its help, and the messages that it prints.
 type keyStep struct{ flag, help, before, after, ifFailed string }
 
 var (

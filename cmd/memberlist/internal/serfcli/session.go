@@ -19,7 +19,7 @@ import (
 	"github.com/swimguard/memberlist/internal/human"
 )
 
-// session is one run of a verb.
+// session is one run of a subcommand: its output and its connection to the agent.
 type session struct {
 	out       io.Writer
 	addr, key string
@@ -29,7 +29,8 @@ type session struct {
 // fields is the body of a request.
 type fields = map[string]any
 
-// failure puts Serf's words for a step before its error, and returns nil for nil.
+// failure prefixes err with words, Serf's message for the failed step. It returns nil if err is
+// nil.
 func failure(words string, err error) error {
 	if err == nil {
 		return nil
@@ -37,10 +38,10 @@ func failure(words string, err error) error {
 	return fmt.Errorf("%s: %w", words, err)
 }
 
-// refusal is an error in Serf's words.
+// refusal is fmt.Errorf for a message whose wording must match Serf's.
 func refusal(format string, args ...any) error { return fmt.Errorf(format, args...) }
 
-// connect reaches the agent, once.
+// connect connects to the agent, unless the session is already connected.
 func (s *session) connect() (err error) {
 	if s.conn == nil {
 		s.conn, err = serfrpc.Dial(s.addr, s.key)
@@ -48,7 +49,7 @@ func (s *session) connect() (err error) {
 	return failure("Error connecting to Serf agent", err)
 }
 
-// harmless returns a member's text as it is for a pipe or a file, and without control characters for a terminal.
+// harmless escapes control characters in a member's text, but only if the output is a terminal.
 func (s *session) harmless(text string) string {
 	if !display.IsDevice(s.out) {
 		return text
@@ -62,7 +63,8 @@ func (s *session) close() {
 	}
 }
 
-// call is serfrpc.Conn.Call. An error of the command begins with ifFailed.
+// call connects if necessary, and sends an RPC command. If the command fails, the error begins with
+// ifFailed.
 func (s *session) call(command string, body fields, result any, ifFailed string) error {
 	if err := s.connect(); err != nil {
 		return err
@@ -70,7 +72,8 @@ func (s *session) call(command string, body fields, result any, ifFailed string)
 	return failure(ifFailed, s.conn.Call(command, body, result))
 }
 
-// follow passes the records of the open streams to each, until it returns false, the connection ends or the user presses Ctrl-C.
+// follow passes the records of the open streams to the callback each, until the callback returns
+// false, the connection ends or the user presses Ctrl-C.
 func follow[T any](s *session, each func(T) bool) (interrupted bool) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -116,13 +119,14 @@ func printJSON(w io.Writer, value any) error {
 	return encoder.Encode(value)
 }
 
-// columns aligns rows of equal length, with two blanks between the columns. Unlike display.Table, it keeps the blanks
-// before an empty last cell, as Serf does.
+// columns aligns rows of equal length, with two spaces between the columns. Unlike display.Table,
+// it keeps the spaces before an empty last cell, as Serf does.
 func columns(rows [][]string) string {
 	widths := map[int]int{}
 	for _, row := range rows {
 		for i := range row {
-			row[i] = human.Text(strings.TrimSpace(row[i])) // a member must not add rows by its name or tags
+			// Escape newlines, so that a member cannot forge rows through its name or tags.
+			row[i] = human.Text(strings.TrimSpace(row[i]))
 			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
 		}
 	}
@@ -136,7 +140,7 @@ func columns(rows [][]string) string {
 	return strings.Join(lines, "\n")
 }
 
-// byKey returns what line makes of each entry, in the order of the keys.
+// byKey calls line for each entry of m, in the order of the keys, and returns the results.
 func byKey[V, L any](m map[string]V, line func(string, V) L) (lines []L) {
 	for _, key := range slices.Sorted(maps.Keys(m)) {
 		lines = append(lines, line(key, m[key]))

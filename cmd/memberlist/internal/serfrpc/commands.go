@@ -17,7 +17,8 @@ import (
 	"github.com/swimguard/memberlist/serf/coordinate"
 )
 
-// If a command's reply has a body, run returns a body even with an error, because Serf's client always reads one.
+// commands has the RPC commands by name. If a command's reply has a body, run must return a body
+// even with an error, because Serf's client always reads one.
 var commands = map[string]struct {
 	hasBody bool // a body follows the header of the request
 	run     func(*client, request) (any, error)
@@ -81,13 +82,14 @@ func (c *client) join(r request) (any, error) {
 
 // Whole compiles a regular expression that must match a whole text, as the filters of "members" do.
 func Whole(pattern string) (*regexp.Regexp, error) {
-	if _, err := regexp.Compile(pattern); err != nil { // so that the error quotes only the user's text
+	// Compile the bare pattern first, so that an error quotes only the user's text.
+	if _, err := regexp.Compile(pattern); err != nil {
 		return nil, err
 	}
 	return regexp.Compile("^(?s:" + pattern + ")$")
 }
 
-// maxPattern bounds the memory that a regular expression takes.
+// maxPattern limits the length of a regular expression in bytes, and so the memory that it takes.
 const maxPattern = 1024
 
 func (c *client) members(r request) (_ any, err error) {

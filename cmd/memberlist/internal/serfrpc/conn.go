@@ -10,14 +10,16 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// maxReply is the size in bytes of the largest reply. A member takes about 700 bytes with the largest tags.
+// maxReply limits the size of a reply, in bytes. In a member list, a member with the largest
+// possible tags takes about 700 bytes.
 const maxReply = 64 << 20
 
-// Conn is a connection to an agent, ours or Serf's. One goroutine uses it, and any may call Close.
+// Conn is a client's connection to an agent, ours or Serf's. Only one goroutine may use it, but any
+// goroutine may call Close.
 type Conn struct {
 	conn net.Conn
 	in   *bufio.Reader
-	seq  uint64 // of the last request
+	seq  uint64 // sequence number of the last request
 }
 
 type replyHeader struct {
@@ -49,11 +51,12 @@ func greet(conn net.Conn, key string) (*Conn, error) {
 	return c, nil
 }
 
-// Close ends the connection, and with it a Call or Next that waits.
+// Close closes the connection, which also interrupts a waiting Call or Next.
 func (c *Conn) Close() { c.conn.Close() }
 
-// Call sends a request, and waits for its first reply. body is nil for a command that has none, and result is nil if the
-// reply has none. result is also filled if the command has failed. Records of streams that arrive before the reply are dropped.
+// Call sends a request, and waits for its first reply. body is nil if the command has no body, and
+// result is nil if the reply has none. result is filled even if the command has failed. Stream
+// records that arrive before the reply are dropped.
 func (c *Conn) Call(command string, body map[string]any, result any) error {
 	c.seq++
 	var request []byte
@@ -76,7 +79,8 @@ func (c *Conn) Call(command string, body map[string]any, result any) error {
 			err = c.read(&header)
 		}
 	}
-	if err == nil && result != nil && refusal(header.Error) != errNoKey { // the command has not run, so there is no body
+	// After errNoKey the command has not run, so the reply has no body.
+	if err == nil && result != nil && refusal(header.Error) != errNoKey {
 		err = c.read(result)
 	}
 	if header.Error != "" {

@@ -7,18 +7,19 @@ import (
 )
 
 const (
-	// MaxClients is how many clients a Server has at a time. As many connections again may be in their handshake.
+	// MaxClients limits the clients that a Server serves at a time. The same limit applies
+	// separately to the connections that are still in their handshake.
 	MaxClients = 1024
 
-	maxStreams = 1024 // of one client, with its running queries
+	maxStreams = 1024 // per client, including its running queries
 
-	// warnInterval is the shortest time between two warnings about one limit.
+	// warnInterval is the shortest time between two warnings about the same limit.
 	warnInterval = time.Minute
 
 	errTooMany refusal = "Too many clients"
 )
 
-// slots counts up to MaxClients connections.
+// slots counts connections, and admits at most MaxClients.
 type slots struct{ taken atomic.Int32 }
 
 func (p *slots) acquire() bool {
@@ -31,7 +32,7 @@ func (p *slots) acquire() bool {
 
 func (p *slots) release() { p.taken.Add(-1) }
 
-// WarnOfLimit logs that a client is refused, because there are too many of what.
+// WarnOfLimit logs that a client is refused. what names the limited thing, such as "clients".
 func (s *Server) WarnOfLimit(client net.Addr, what string, limit int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 
 var format = &codec.MsgpackHandle{WriteExt: true} // keeps strings and bytes apart
 
-// request has the fields of all bodies. Each command uses some of them.
+// request has the body fields of all commands. Each command uses only some of them.
 type request struct {
 	command string
 	seq     uint64
@@ -49,15 +49,16 @@ func decode(in io.Reader, limit uint64, into any) error {
 	return codec.NewDecoderBytes(value, format).Decode(into)
 }
 
-// maxValue is the size in bytes of the largest header or body of a request.
+// maxValue limits the size of a request's header, and of its body, in bytes.
 const maxValue = 64 << 10
 
 var errExtension = errors.New("the message has a MessagePack extension")
 
-// readValue returns the bytes of one MessagePack value, which are at most limit. The codec does not get the
-// connection itself, because it allocates as much as a length in the input says.
+// readValue returns the bytes of one MessagePack value, or an error if there are more than limit.
+// The codec must not read from the connection directly, because it allocates as much memory as a
+// length field in the input claims.
 func readValue(in io.Reader, limit uint64) (value []byte, err error) {
-	// read adds n bytes to value, and returns them as a number.
+	// read appends the next n bytes of the input to value, and returns them as a big-endian number.
 	read := func(n uint64) (number uint64) {
 		if err == nil && uint64(len(value))+n > limit {
 			err = fmt.Errorf("the message is larger than %d KiB", limit>>10)
@@ -75,7 +76,8 @@ func readValue(in io.Reader, limit uint64) (value []byte, err error) {
 	}
 	for missing := uint64(1); missing > 0 && err == nil; missing-- {
 		switch b := read(1); {
-		case b < 0x80, b >= 0xe0, b == 0xc0, b == 0xc2, b == 0xc3: // a small number, nil, false, true
+		// A small number, nil, false and true have no further bytes.
+		case b < 0x80, b >= 0xe0, b == 0xc0, b == 0xc2, b == 0xc3:
 		case b < 0x90: // a small map
 			missing += 2 * (b & 15)
 		case b < 0xa0: // a small array

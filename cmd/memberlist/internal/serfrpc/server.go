@@ -1,14 +1,16 @@
-// Package serfrpc answers the RPC protocol of Serf's agent, so that its command and its client libraries work with ours.
+// Package serfrpc serves the RPC protocol of Serf's agent, so that Serf's command and client
+// libraries work with our agent.
 //
-// The protocol is MessagePack over TCP. A request is a header with a command and a number, and for most commands
-// a body. A reply is a header with that number and an error text, and for some commands a body.
+// The protocol is MessagePack over TCP. A request is a header with a command and a sequence number,
+// and for most commands a body. A reply is a header with that number and an error text, and for
+// some commands a body.
 //
 //	server.go    connections
-//	limits.go    how many there may be
+//	limits.go    the limits on clients and streams
 //	request.go   reading a request
 //	commands.go  the commands that have one reply
-//	streams.go   events, the log and queries, which have many
-//	conn.go      the other side: a connection to an agent
+//	streams.go   events, the log and queries, which have many replies
+//	conn.go      the client side: a connection to an agent
 package serfrpc
 
 import (
@@ -32,36 +34,44 @@ import (
 )
 
 const (
-	maxBacklog = 4096 // events that wait for one client; it misses further ones
+	maxBacklog = 4096 // events that may be queued for one client; further ones are dropped
 
-	// ioTimeout is the time that a client has for its handshake and key, and to read one reply.
+	// ioTimeout is the time that a client has to send its handshake and key, and to read one reply.
+	// Dial uses it too, for connecting and for the handshake.
 	ioTimeout = 10 * time.Second
 
-	// linger is how long a client has to close its connection after a refusal, or after the reply to "leave".
-	// If the server closed it at once, Serf's client would often report "client closed" and not the reply.
+	// linger is how long a client has to close its connection after a refusal, or after the reply
+	// to "leave". If the server closed it at once, Serf's client would often report "client closed"
+	// and not the reply.
 	linger = time.Second
 )
 
 // Server serves one agent. Set its exported fields before Serve.
 type Server struct {
 	Node    *serf.Serf
-	AuthKey string // empty: clients need none
+	AuthKey string // if empty, clients need no key
 	Log     *slog.Logger
 
 	Join       func(ctx context.Context, addrs []string, replay bool) (answered int, err error)
 	Leave      func(context.Context) error // leaves the cluster, and stops the agent
 	ChangeTags func(ctx context.Context, set map[string]string, remove []string) error
-	OpenLog    func(ctx context.Context, level string) (<-chan status.Event, error) // Topic is the level
-	Handlers   func() []hooks.Handler                                               // for "stats"; may be nil
+	// OpenLog returns the agent's log lines at or above level. The Topic of each event is its
+	// level.
+	OpenLog func(ctx context.Context, level string) (<-chan status.Event, error)
+	// Handlers returns the event handlers for the command "stats". It may be nil.
+	Handlers func() []hooks.Handler
 
-	greeting, admitted slots // for connections before and after the handshake and the key
+	// greeting counts the connections that have yet to send their handshake and key, and admitted
+	// counts those that have sent them.
+	greeting, admitted slots
 
 	mu      sync.Mutex
-	clients map[*client]int      // those that have asked for events, and how many each has missed
-	warned  map[string]time.Time // by limit
+	clients map[*client]int      // subscribers to events, with the number each has missed
+	warned  map[string]time.Time // when each limit was last logged
 }
 
-// client is one connection. Its fields belong to the goroutine of serve.
+// client is the server's state for one connection. Only the goroutine that runs serve may use its
+// fields.
 type client struct {
 	*Server
 	conn  net.Conn
@@ -69,12 +79,12 @@ type client struct {
 	loops sync.WaitGroup  // readLoop and the goroutines of streams, which end with ctx
 
 	greeted, authorized bool
-	slot                *slots // Server.greeting or Server.admitted
+	slot                *slots // points to Server.greeting or Server.admitted
 
 	events  chan serf.Event // from Publish; nil before subscribe
 	records chan record     // from the goroutines of streams
 	streams map[uint64]*stream
-	queries map[uint64]*serf.Query // the last maxBacklog that the client was told of, by ID
+	queries map[uint64]*serf.Query // the last maxBacklog queries sent to the client, by ID
 	lastID  uint64
 }
 
@@ -134,7 +144,7 @@ func (s *Server) accept(conn net.Conn) (*client, error) {
 	}, nil
 }
 
-// admit lets a client stay that has sent its handshake and its key.
+// admit moves a client that has sent its handshake and key from a greeting slot to an admitted one.
 func (c *client) admit() error {
 	if !c.admitted.acquire() {
 		c.WarnOfLimit(c.conn.RemoteAddr(), "clients", MaxClients)
@@ -146,7 +156,8 @@ func (c *client) admit() error {
 	return nil
 }
 
-// subscribe makes Publish serve c. Most clients ask for no events, and save the 64 KiB of a backlog.
+// subscribe makes Publish send events to c. The event queue is allocated only here, because it
+// takes 64 KiB and most clients ask for no events.
 func (c *client) subscribe() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -175,11 +186,13 @@ func (s *Server) Publish(e serf.Event) {
 	}
 }
 
-// serve carries out one request after the other, and writes all replies.
+// serve executes the client's requests one after the other, and writes all replies.
 func (c *client) serve(ctx context.Context) (err error) {
 	defer c.loops.Wait()
 	defer c.conn.Close()
-	defer context.AfterFunc(ctx, func() { c.conn.SetWriteDeadline(time.Now().Add(time.Second)) })() // time to answer the command "leave"
+	// When the agent stops, leave one second for writing, so that the command "leave" is still
+	// answered.
+	defer context.AfterFunc(ctx, func() { c.conn.SetWriteDeadline(time.Now().Add(time.Second)) })()
 	var cancel context.CancelFunc
 	c.ctx, cancel = context.WithCancel(ctx)
 	defer cancel()
@@ -226,7 +239,7 @@ func (c *client) readLoop(requests chan<- request) error {
 	}
 }
 
-// refusal is an error in Serf's words, because clients compare them.
+// refusal is an error whose text must match Serf's exactly, because clients compare it.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
@@ -239,8 +252,8 @@ const (
 	errCommand   refusal = "Unsupported command"
 )
 
-// handle returns an error if the connection must end: beyond MaxClients, after a wrong key, and after
-// an unknown command, which may or may not have a body.
+// handle executes a request, and replies. It returns an error if the connection must end: beyond
+// MaxClients, after a wrong key, and after an unknown command, which may or may not have a body.
 func (c *client) handle(r request) (err error) {
 	metrics.IncrCounter([]string{"agent", "ipc", "command"}, 1)
 	var body any
@@ -264,7 +277,7 @@ func (c *client) handle(r request) (err error) {
 	return sendErr
 }
 
-// fields is a header or a body that is sent.
+// fields is an outgoing header or body.
 type fields map[string]any
 
 // send writes a reply. body and failure may be nil.

@@ -13,13 +13,14 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// record is a further reply of a stream.
+// record is one of a stream's replies after the first.
 type record struct {
 	of   *stream
 	body fields
 }
 
-// open keeps a new stream for r, unless start fails.
+// open registers a stream for the request r, and calls start. If start fails, it removes the stream
+// again.
 func (c *client) open(r request, start func(*stream) error) (any, error) {
 	if c.streams[r.seq] != nil {
 		return nil, fmt.Errorf("a stream has the Seq %d already", r.seq)
@@ -49,7 +50,8 @@ func (c *client) stop(r request) (any, error) {
 	return nil, nil
 }
 
-// forward hands what comes from a channel to serve, until the channel is closed or the stream ends.
+// forward passes each value from a channel to serve as a record, until the channel is closed or the
+// stream ends.
 func forward[T any](c *client, s *stream, from <-chan T, body func(T) fields) {
 	for from != nil {
 		select {
@@ -117,7 +119,7 @@ func (c *client) sendEvent(e serf.Event) (err error) {
 	return err
 }
 
-// wants reports whether a stream of c selects an event.
+// wants reports whether the filter of any stream of c matches an event.
 func (c *client) wants(kind, topic string) bool {
 	for _, s := range c.streams {
 		if s.filter.Matches(kind, topic) {
@@ -168,7 +170,7 @@ func (c *client) query(r request) (any, error) {
 	})
 }
 
-// queryLoop ends with the query or with its stream.
+// queryLoop forwards a query's acks and answers, until the query or the stream ends.
 func (c *client) queryLoop(s *stream, q *serf.QueryResponse) {
 	defer q.Close()
 	reply := func(kind, from string, payload []byte) fields {

@@ -7,7 +7,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// MaxLoss is the loss up to which a Prediction agrees with the simulator.
+// MaxLoss is the highest packet loss at which a Prediction agrees with the simulator.
 const MaxLoss = 0.1
 
 // Prediction says when one member that stops answering is reported as failed.
@@ -20,23 +20,25 @@ type Prediction struct {
 	Pause time.Duration `json:"pause_ns"`
 }
 
-// promptMult is the highest SuspicionMult whose confirmations arrive at once. Above it, a PauseTolerance often has to wait for them.
+// promptMult is the highest SuspicionMult at which a suspicion is confirmed without delay. Above
+// it, the wait for confirmations often outlasts PauseTolerance.
 const promptMult = 4
 
 const (
 	// spreadTrips is the number of round trips that a Prediction allows for the updates to spread.
 	spreadTrips = 4
 
-	// Advise halves neither a ProbeInterval below shortProbeInterval, nor a ProbeTimeout below
-	// shortTimeoutTrips round trips.
+	// Advise stops halving the probe interval once ProbeInterval is below shortProbeInterval, or
+	// ProbeTimeout is below shortTimeoutTrips round trips.
 	shortProbeInterval = 200 * time.Millisecond
 	shortTimeoutTrips  = 4
 )
 
-// shortestProbe is the earliest time at which a probe gives up.
+// shortestProbe returns the shortest time after which a probe can fail, for a ProbeTimeout.
 func shortestProbe(timeout time.Duration) time.Duration { return timeout * 3 / 5 }
 
-// Predict adds the time until a probe has failed to that of the suspicion.
+// Predict estimates the detection time without a simulation: the time until a probe fails, plus the
+// suspicion timeout.
 func (c Cluster) Predict() Prediction {
 	p := swim.LAN()
 	c.setParams(&p)
@@ -44,8 +46,9 @@ func (c Cluster) Predict() Prediction {
 	if p.SuspicionMult > promptMult {
 		p.PauseTolerance = 0
 	}
-	// Some member pings the silent one within an interval, and gives up within another.
-	// Loss slows probing down (Lifeguard): in the simulator by about an interval at 10 %.
+	// Some member pings the silent one within one probe interval, and its probe fails within
+	// another. Under packet loss, Lifeguard slows probing down: in the simulator by about one
+	// interval at 10 %.
 	probing := time.Duration((2 + c.Loss/MaxLoss) * float64(p.ProbeInterval))
 	return Prediction{
 		Earliest: pause + shortestProbe(p.ProbeTimeout),
@@ -54,8 +57,10 @@ func (c Cluster) Predict() Prediction {
 	}
 }
 
-// Advise changes the settings until a silent member is reported in time. It prefers a PauseTolerance, because a low SuspicionMult
-// drops the confirmations too, and a short ProbeInterval costs traffic. If ok is false, it returns the fastest that it has tried.
+// Advise changes the settings until a silent member is reported within detect. It prefers to set
+// PauseTolerance, because a low SuspicionMult also removes the confirmations, and a short
+// ProbeInterval costs traffic. If ok is false, no setting is fast enough, and advised has the
+// fastest that was tried.
 func (c Cluster) Advise(detect time.Duration) (advised Cluster, ok bool) {
 	for c.Predict().Latest > detect {
 		p := c.Predict()
@@ -76,15 +81,19 @@ func (c Cluster) Advise(detect time.Duration) (advised Cluster, ok bool) {
 	return c, true
 }
 
-// Checked is what the simulator says about a Prediction.
+// Checked is the result of testing a Prediction in the simulator.
 type Checked struct {
-	Reported    []time.Duration `json:"reported_ns"` // sorted; of each run in which all members reported the silent one
-	Runs        int             `json:"runs"`
-	FalseAlarms int             `json:"false_alarms"` // running members that were reported as failed
-	Lasted      time.Duration   `json:"lasted_ns"`    // all runs together
+	// Reported has the detection time of each run in which all members reported the silent one,
+	// sorted.
+	Reported []time.Duration `json:"reported_ns"`
+	Runs     int             `json:"runs"`
+	// FalseAlarms counts the healthy members that were reported as failed.
+	FalseAlarms int           `json:"false_alarms"`
+	Lasted      time.Duration `json:"lasted_ns"` // virtual time of all runs
 }
 
-// Check silences one member in each of some runs. Together the runs last for about 50,000 probes or more.
+// Check simulates five runs, and silences one member in each. Together the runs cover about 50,000
+// probes or more.
 func (c Cluster) Check() (Checked, error) {
 	all := Checked{Runs: 5}
 	lasts := max(2*c.Predict().Latest, time.Duration(10_000/c.Members)*c.Config.ProbeInterval)

@@ -1,4 +1,5 @@
-// Package whatif tells what settings would do: by running the protocol core in virtual time, or by arithmetic.
+// Package whatif predicts the effect of settings, either by running the protocol core in virtual
+// time or by a formula.
 package whatif
 
 import (
@@ -19,12 +20,13 @@ const (
 	// MaxMembers bounds the memory of a simulation, which grows with the square of its members.
 	MaxMembers = 2000
 
-	// A simulation is given up at these limits. With much loss, each member suspects each other one.
-	maxTime = 5 * time.Minute // of the real clock
+	// A simulation is aborted at these limits. It can reach them with heavy loss, because then
+	// every member suspects every other.
+	maxTime = 5 * time.Minute // of real time
 	maxHeap = 1500 << 20
 )
 
-// Cluster is a number of equal members on an even network.
+// Cluster is a hypothetical cluster with identical members and identical links.
 type Cluster struct {
 	Members int
 	Loss    float64 // of packets, from 0 to 1
@@ -48,18 +50,21 @@ func (c Cluster) setParams(p *swim.Params) {
 	p.Wires = min(max(0, cmp.Or(from.Wires, p.Wires)), swim.MaxWires)
 }
 
-// Run says what happens to a Cluster. All faults begin together, and at least one member must have none.
+// Run describes the faults and the length of one simulation. All faults begin together, and at
+// least one member must stay healthy.
 type Run struct {
-	Kill, Silence, Pause int // members whose process dies, whose host falls silent, whose process stands still
+	// These are the numbers of members whose process is killed, whose host falls silent, and whose
+	// process pauses.
+	Kill, Silence, Pause int
 	PauseFor, Lasts      time.Duration
 	Seed                 uint64
 }
 
-// Result is what came of a Run.
+// Result is the outcome of a Run.
 type Result struct {
 	Killed        Detection `json:"killed,omitzero"`
 	Silenced      Detection `json:"silenced,omitzero"`
-	PausedFailed  int       `json:"paused_failed"` // members
+	PausedFailed  int       `json:"paused_failed"` // members reported as failed
 	HealthyFailed int       `json:"healthy_failed"`
 
 	// These are what a member sends in a second, without UDP and TCP headers.
@@ -69,29 +74,31 @@ type Result struct {
 	Seed uint64 `json:"seed"`
 }
 
-// Detection has the times from failures until all members knew of them.
+// Detection says how long it took until all healthy members knew of each failure.
 type Detection struct {
-	Members int           `json:"members"`
-	Missed  int           `json:"missed"` // not known to all at the end; the times are those of the others
+	Members int `json:"members"`
+	// Missed counts the failures that were not known to all at the end. Median and Longest leave
+	// them out.
+	Missed  int           `json:"missed"`
 	Median  time.Duration `json:"median_ns"`
 	Longest time.Duration `json:"longest_ns"`
 }
 
-// failure follows the updates about one member.
+// failure tracks which healthy members know of one member's failure.
 type failure struct {
 	name    string
-	unaware []*sim.Node // the healthy members, from the first that does not know of the failure yet
+	unaware []*sim.Node // healthy members left to check; the first does not know yet
 	took    time.Duration
 }
 
-// resolution is how exact the times of a Detection are.
+// resolution is the step of virtual time between two checks, and so the precision of a Detection.
 const resolution = 10 * time.Millisecond
 
 // warmUpProbes is the number of probe intervals before the faults, in which the members open
 // their connections for crash detection and measure round trips.
 const warmUpProbes = 5
 
-// Simulate gives the same Result for the same Cluster and Run.
+// Simulate is deterministic: the same Cluster and Run give the same Result.
 func (c Cluster) Simulate(r Run) (Result, error) {
 	simulation := c.start(r.Seed)
 	rng := simnet.NewRand(r.Seed, 0)
@@ -141,13 +148,14 @@ func (c Cluster) Simulate(r Run) (Result, error) {
 // oneWay returns the delay of one direction, so that round trips lie within a fifth of RTT.
 func (c Cluster) oneWay() simnet.Delay { return simnet.Delay{Min: c.RTT * 2 / 5, Spread: c.RTT / 5} }
 
-// start returns members that know each other.
+// start returns a simulated cluster whose members already know each other.
 func (c Cluster) start(seed uint64) *sim.Cluster {
 	link := simnet.Link{Loss: c.Loss, Latency: c.oneWay()}
 	return sim.New(sim.Options{Nodes: c.Members, Seed: seed, Link: link, Warm: true, Params: c.setParams})
 }
 
-// follow lets the time pass, and notes when all healthy members know of each failure.
+// follow runs the simulation for the time lasts, and records when all healthy members know of each
+// failure.
 func follow(s *sim.Cluster, lasts time.Duration, failures []failure, healthy []*sim.Node) error {
 	for i := range failures {
 		failures[i].unaware = healthy
