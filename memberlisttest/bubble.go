@@ -11,23 +11,27 @@ import (
 	"github.com/swimguard/memberlist/internal/stacktrace"
 )
 
-// Virtual time stops at the end of a synctest bubble, and the runtime panics if a goroutine is
-// left, even one that only sleeps. Stack traces are the only place that names a goroutine's bubble.
+// At the end of a synctest bubble, virtual time stops, and the runtime panics if any goroutine
+// remains, even one that only sleeps. This file prevents that panic: it lets virtual time pass
+// until the remaining goroutines have ended. It finds them in stack traces, the only place that
+// names a goroutine's bubble.
 
-// bubbleEnd waits for the goroutines that the clusters of one bubble have left. It runs after the
-// cleanup of all these clusters, but before one that the test has registered earlier.
+// bubbleEnd is a test cleanup that waits for the goroutines which the clusters of one bubble leave
+// behind. It runs after the cleanups of all these clusters, but before any cleanup that the test
+// has registered before its first cluster.
 type bubbleEnd struct {
 	bubble    string
-	awaitsAll atomic.Bool // a cluster is from NewClusterWithSeeds
+	awaitsAll atomic.Bool // also wait for a service's goroutines; set by NewClusterWithSeeds
 
 	mu          sync.Mutex
 	closeErrors []error
 }
 
-// bubbleEnds has the *bubbleEnd of each bubble with a cluster.
+// bubbleEnds maps each bubble that has a cluster to its *bubbleEnd.
 var bubbleEnds sync.Map
 
-// endOfBubble returns the bubbleEnd of t. Outside a bubble, that never runs.
+// endOfBubble returns the bubbleEnd of the current bubble, and registers it as a cleanup of t on
+// the first call. Outside a bubble it returns one that never runs.
 func endOfBubble(t testing.TB) *bubbleEnd {
 	b := &bubbleEnd{bubble: stacktrace.OwnBubble()}
 	if b.bubble == "" {
@@ -43,7 +47,8 @@ func endOfBubble(t testing.TB) *bubbleEnd {
 	return b
 }
 
-// run does not fail the test, because a later cleanup may still end a goroutine.
+// run waits for the remaining goroutines, and logs advice if some do not end. It does not fail the
+// test, because a later cleanup may still end them.
 func (b *bubbleEnd) run(t testing.TB) {
 	left := b.awaitGoroutines()
 	if len(left) > 0 {
@@ -52,14 +57,15 @@ func (b *bubbleEnd) run(t testing.TB) {
 	}
 }
 
-// recordCloseError keeps the error of a service's closer, which may explain a goroutine that is left.
+// recordCloseError stores an error from a service's Shutdown or Close. It may explain why a
+// goroutine remains.
 func (b *bubbleEnd) recordCloseError(err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closeErrors = append(b.closeErrors, err)
 }
 
-// advice says what to change in a test that leaves goroutines.
+// advice returns a text that tells the author of the test how to end the remaining goroutines.
 func (b *bubbleEnd) advice() string {
 	advice := "End them in a method of your service that is named Close or Shutdown, or when t.Context() is done. "
 	if b.awaitsAll.Load() {
@@ -76,7 +82,8 @@ func (b *bubbleEnd) advice() string {
 	return advice
 }
 
-// awaitGoroutines lets virtual time pass while goroutines need it, and returns those that are left.
+// awaitGoroutines lets up to serviceTimeout of virtual time pass for goroutines to end. It returns
+// the stack traces of those that remain.
 func (b *bubbleEnd) awaitGoroutines() (left []string) {
 	began := time.Now()
 	for _, after := range []time.Duration{instant, time.Second, 10 * time.Second, time.Minute, serviceTimeout} {
@@ -89,8 +96,9 @@ func (b *bubbleEnd) awaitGoroutines() (left []string) {
 	return left
 }
 
-// needsTime reports whether a goroutine is worth a wait. The others may check something
-// periodically until a later cleanup ends them, and would find the members shut down.
+// needsTime reports whether to wait for the goroutine with this stack trace. Unless awaitsAll is
+// set, only the library's goroutines are awaited. The test's own goroutines may poll the members
+// until a later cleanup ends them, and during a wait they would find the members shut down.
 func (b *bubbleEnd) needsTime(trace string) bool {
 	return b.awaitsAll.Load() || stacktrace.InLibrary(trace)
 }

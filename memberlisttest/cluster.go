@@ -28,7 +28,8 @@ type Cluster[M any] struct {
 	// Network has the faults, such as partitions and packet loss. It begins without any.
 	Network *Network
 
-	// Timeout is how long Wait waits. Zero means two minutes, and 20 ProbeIntervals for each member.
+	// Timeout is how long Wait waits. Zero means two minutes, and 20 ProbeIntervals for each
+	// member.
 	Timeout time.Duration
 
 	t            testing.TB
@@ -36,24 +37,24 @@ type Cluster[M any] struct {
 	end          *bubbleEnd
 	create       func(conf *memberlist.Config, seeds []string) (M, error)
 	listOf       func(M) *memberlist.Memberlist
-	serviceJoins bool          // and leaves: see NewClusterWithSeeds
-	starting     []*process[M] // not yet in processes
-	killed       []*process[M] // whose closers Kill has not waited for
+	serviceJoins bool          // the service joins and leaves by itself (NewClusterWithSeeds)
+	starting     []*process[M] // launched, but not yet in processes
+	killed       []*process[M] // killed, but their Shutdown or Close may still be running
 
 	mu        sync.Mutex
 	names     []string               // in the order in which they were added
-	processes map[string]*process[M] // the last one of each name
+	processes map[string]*process[M] // the latest process of each name
 }
 
-// process is a member from one start to its end.
+// process is one run of a member, from its start to its end. Restart makes a new process.
 type process[M any] struct {
 	name      string
 	transport *Transport
 	list      *memberlist.Memberlist
-	closed    <-chan struct{} // the service's closers have returned; nil until they are called
+	closed    <-chan struct{} // closed when Shutdown or Close has returned; nil before the call
 	stopped   bool            // Stop was called while the member ran
 
-	created       <-chan struct{} // the constructor has ended, and the following fields are set
+	created       <-chan struct{} // closed when the constructor has ended and set the fields below
 	member        M
 	err           error
 	probeInterval time.Duration
@@ -165,7 +166,8 @@ func (c *Cluster[M]) begin(size int) *Cluster[M] {
 	return c
 }
 
-// Member returns the member with this name, also if it has ended. After Restart it returns the new one.
+// Member returns the member with this name, also if it has ended. After Restart it returns the new
+// one.
 func (c *Cluster[M]) Member(name string) M {
 	c.t.Helper()
 	return c.named(name).member
@@ -187,7 +189,8 @@ func (c *Cluster[M]) Members() []M {
 func (c *Cluster[M]) Add(name string) M {
 	c.t.Helper()
 	switch {
-	case name == "", name == Any, strings.Contains(name, "/"): // a slash would end the name in a seed
+	// A seed has the form name/address, so a name cannot contain a slash.
+	case name == "", name == Any, strings.Contains(name, "/"):
 		c.t.Fatalf("memberlisttest: a member cannot have the name %q", name)
 	case c.processes[name] != nil:
 		c.t.Fatalf("memberlisttest: there is a member %q already; Restart starts it again", name)
@@ -196,7 +199,8 @@ func (c *Cluster[M]) Add(name string) M {
 	return c.Member(name)
 }
 
-// Restart starts a member again, with the same name and address. If it still runs, Restart calls Stop first.
+// Restart starts a member again, with the same name and address. If it still runs, Restart calls
+// Stop first.
 func (c *Cluster[M]) Restart(name string) M {
 	c.t.Helper()
 	c.Stop(name)
@@ -204,14 +208,15 @@ func (c *Cluster[M]) Restart(name string) M {
 	return c.Member(name)
 }
 
-// logError does not fail the test, because the test's own faults cause such errors.
+// logError logs err, if any. It does not fail the test, because the faults that a test injects
+// cause such errors.
 func (c *Cluster[M]) logError(p *process[M], method string, err error) {
 	if err != nil {
 		fmt.Fprintf(c.log.of(p.name), "memberlisttest: %s has failed: %v\n", method, err)
 	}
 }
 
-// put adds a process, in the place of an earlier one with its name.
+// put adds a process, or replaces the earlier one with the same name.
 func (c *Cluster[M]) put(p *process[M]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

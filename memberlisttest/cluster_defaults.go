@@ -15,8 +15,9 @@ import (
 
 const module = "github.com/swimguard/memberlist"
 
-// newConfig returns the settings that the program under test gets from its own DefaultLANConfig,
-// and from real sockets.
+// newConfig returns the Config that the program under test would have in production: the defaults
+// of the module that it imports, and the crash-detection connections that real sockets have by
+// default.
 func newConfig() *memberlist.Config {
 	conf := memberlist.DefaultLANConfig()
 	conf.Wires = swim.DefaultWires
@@ -26,11 +27,13 @@ func newConfig() *memberlist.Config {
 	return conf
 }
 
-// packageDir is where go test starts the program. A test may change the directory later.
+// packageDir is the folder of the package under test. It is read at startup, because a test may
+// change the working directory later.
 var packageDir, _ = os.Getwd()
 
-// usesDropIn reports whether the package under test gets its Config from a drop-in module. A
-// program that has changed its own imports can contain one too, for the sake of a dependency.
+// usesDropIn reports whether the package under test gets its Config from a drop-in module. It is
+// not enough that a drop-in module is linked: the package may import this library directly, while
+// only a dependency uses the drop-in.
 var usesDropIn = sync.OnceValue(func() bool {
 	info, _ := debug.ReadBuildInfo()
 	return testprocess.DropInLinked.Load() && !hasChangedImports(packageDir, buildTags(info)...)
@@ -49,11 +52,12 @@ func buildTags(info *debug.BuildInfo) []string {
 	return nil
 }
 
-// hasChangedImports reports whether the package in dir imports this library only by its own paths.
+// hasChangedImports reports whether the package in dir imports this library directly, and neither
+// through HashiCorp's import paths nor through a drop-in module.
 func hasChangedImports(dir string, tags ...string) bool {
 	source := build.Default
 	source.BuildTags = tags
-	pkg, _ := source.ImportDir(dir, 0) // without its source, a package has no imports
+	pkg, _ := source.ImportDir(dir, 0) // if the source is missing, pkg has no imports
 	changed := false
 	for _, path := range slices.Concat(pkg.Imports, pkg.TestImports, pkg.XTestImports) {
 		switch path {
@@ -68,7 +72,8 @@ func hasChangedImports(dir string, tags ...string) bool {
 	return changed
 }
 
-// logDefaults says which defaults the members get, in a program that has two sets.
+// logDefaults logs which defaults the members get, if a drop-in module is linked and so there are
+// two possible sets.
 func (c *Cluster[M]) logDefaults() {
 	c.t.Helper()
 	switch {

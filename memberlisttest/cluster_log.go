@@ -9,7 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/logs"
 )
 
-// testLog writes the logs of all members to a test, until close. A write to a finished test would panic.
+// testLog writes the logs of all members to the test's output. After close it discards them,
+// because writing to a finished test would panic.
 type testLog struct {
 	mu sync.Mutex
 	to io.Writer

@@ -11,14 +11,16 @@ import (
 )
 
 const (
-	// serviceTimeout is when the start or the end of a service is overdue.
+	// serviceTimeout is how long a service may take to start or to stop.
 	serviceTimeout = 5 * time.Minute
 
-	// startGap is how long a constructor runs alone. After that, it may be waiting for the next member.
+	// startGap is how long startAll waits for one constructor before it launches the next. A
+	// constructor that takes longer may be waiting for other members.
 	startGap = time.Second
 )
 
-// startAll starts members together. All have their addresses before the first one runs.
+// startAll starts the named members together. It reserves all addresses first, so that each member
+// gets all of them as seeds.
 func (c *Cluster[M]) startAll(names ...string) {
 	c.t.Helper()
 	others := c.running()
@@ -47,14 +49,15 @@ func (c *Cluster[M]) startAll(names ...string) {
 	}
 }
 
-// launch calls the constructor of a member, and does not wait for it.
+// launch calls the constructor of a member on a new goroutine, and does not wait for it.
 func (c *Cluster[M]) launch(name string, seeds []string) *process[M] {
 	p := &process[M]{name: name, transport: c.Network.Transport(name)}
 	conf := newConfig()
 	conf.Name = name
 	conf.Transport = p.transport
 	conf.LogOutput = c.log.of(name)
-	p.err = errors.New("its constructor has ended the test") // as t.Fatal and t.Skip do
+	// This error remains if the constructor never returns because it calls t.Fatal or t.Skip.
+	p.err = errors.New("its constructor has ended the test")
 	p.created = background(func() {
 		p.member, p.err = c.create(conf, seeds)
 		p.probeInterval = conf.ProbeInterval
@@ -62,7 +65,8 @@ func (c *Cluster[M]) launch(name string, seeds []string) *process[M] {
 	return p
 }
 
-// awaitStart fails the test unless p starts with the given name and address.
+// awaitStart waits for the constructor of p. It fails the test unless the member has started with
+// the name and address that the cluster gave it.
 func (c *Cluster[M]) awaitStart(p *process[M]) {
 	c.t.Helper()
 	advice := "use NewClusterWithSeeds, because this cluster joins a member only afterwards"
@@ -78,14 +82,17 @@ func (c *Cluster[M]) awaitStart(p *process[M]) {
 		p.err = fmt.Errorf("the Memberlist of %s is nil", p.name)
 		c.t.Fatalf("memberlisttest: %v", p.err)
 	}
-	testprocess.RunsOn(p.transport, p.list) // Create has not done that if the service wraps the transport
+	// Register the Memberlist with its transport, so that Kill can shut it down. Create could not
+	// do that if the service has wrapped the transport.
+	testprocess.RunsOn(p.transport, p.list)
 	if self := p.list.LocalNode(); self.Name != p.name || self.Address() != p.transport.Addr() {
 		c.t.Fatalf("memberlisttest: %s at %s has started as %s at %s; keep the Name and the Transport of the given Config, "+
 			"and with package serf, set NodeName to that Name", p.name, p.transport.Addr(), self.Name, self.Address())
 	}
 }
 
-// checkCreated ends the test unless the constructor of p, which has ended, has succeeded.
+// checkCreated fails or skips the test if the constructor of p has not succeeded. The constructor
+// must have ended.
 func (c *Cluster[M]) checkCreated(p *process[M]) {
 	c.t.Helper()
 	if p.err == nil {
@@ -101,8 +108,9 @@ func (c *Cluster[M]) checkCreated(p *process[M]) {
 	c.t.Fatalf("memberlisttest: %s does not start: %v", p.name, p.err)
 }
 
-// join gives p one seed that it can reach, and all that it cannot. So p finds the other side after
-// a partition, whoever runs then.
+// join joins p through one member that it can reach, and through all members that it cannot reach.
+// p keeps retrying the latter, so it finds the other side when a partition heals, whichever of them
+// still runs.
 func (c *Cluster[M]) join(p *process[M], others []*process[M]) {
 	var seeds []string
 	hasReachable := false
@@ -118,8 +126,9 @@ func (c *Cluster[M]) join(p *process[M], others []*process[M]) {
 	c.logError(p, "Join", err)
 }
 
-// await waits for code of the service. Only a cluster from NewClusterWithSeeds gives up. The others
-// set no limit, and log the advice.
+// await waits until done is closed, which means that a call into the service has returned. On a
+// timeout, a cluster from NewClusterWithSeeds returns an error. Other clusters log the advice and
+// keep waiting.
 func (c *Cluster[M]) await(done <-chan struct{}, what, advice string) error {
 	c.t.Helper()
 	timeout := max(serviceTimeout, c.Timeout)
@@ -131,12 +140,13 @@ func (c *Cluster[M]) await(done <-chan struct{}, what, advice string) error {
 		return err
 	}
 	c.t.Logf("%v", err)
-	fmt.Fprintln(os.Stderr, err) // a test that times out loses its log
+	fmt.Fprintln(os.Stderr, err) // also to stderr, because a test that times out loses its log
 	<-done
 	return nil
 }
 
-// background runs code of the service, which may never return. The result is closed when it has.
+// background runs f on a new goroutine, because the service's code may never return. The returned
+// channel is closed when f has ended.
 func background(f func()) <-chan struct{} {
 	done := make(chan struct{})
 	go func() {

@@ -13,10 +13,11 @@ const (
 	// leaveTimeout is how long [Cluster.Stop] lets Leave take.
 	leaveTimeout = 5 * time.Second
 
-	// stopTimeout ends the context of a service's Shutdown.
+	// stopTimeout is the timeout of the context that a service's Shutdown or Close gets.
 	stopTimeout = time.Minute
 
-	// instant is a wait in virtual time that lasts until all other goroutines are blocked.
+	// instant is the shortest sleep. In virtual time it returns once all other goroutines are
+	// blocked.
 	instant = time.Nanosecond
 )
 
@@ -43,10 +44,13 @@ func (c *Cluster[M]) Kill(name string) {
 		stopGroup()
 		c.shutDown(p)
 	}
-	time.Sleep(instant) // for whatever ends with the Memberlist, such as the lock on a view's Dir
+	// Let the goroutines finish that end with the Memberlist, such as the one that holds the lock
+	// on a view's Dir.
+	time.Sleep(instant)
 }
 
-// exitThenClose ends the member before its service. In a bubble, it does not wait for the service.
+// exitThenClose kills the Memberlist first, and then calls the service's Shutdown or Close. In a
+// synctest bubble it does not wait for that call.
 func (c *Cluster[M]) exitThenClose(p *process[M]) {
 	c.t.Helper()
 	c.exit(p)
@@ -56,7 +60,7 @@ func (c *Cluster[M]) exitThenClose(p *process[M]) {
 		return
 	}
 	c.killed = append(c.killed, p)
-	ends(p.closed, instant) // so that the test can read what a quick closer has written
+	ends(p.closed, instant) // let a quick Close finish, so that the test sees what it has written
 }
 
 // Stop ends a member gracefully: it leaves the cluster, and shuts down.
@@ -83,7 +87,8 @@ func (p *process[M]) leave() error {
 	return p.list.Leave(leaveTimeout)
 }
 
-// shutDown lets the service end itself, and then ends what it has left running.
+// shutDown calls the service's Shutdown or Close, and then stops whatever the service has left
+// running.
 func (c *Cluster[M]) shutDown(p *process[M]) {
 	c.t.Helper()
 	if p.closed != nil {
@@ -94,14 +99,16 @@ func (c *Cluster[M]) shutDown(p *process[M]) {
 	c.exit(p)
 }
 
-// exit does what the end of a process does to its member.
+// exit simulates the exit of the member's process: it closes the sockets, shuts down the Memberlist
+// and its layers, and undoes any Network.Pause of the member.
 func (c *Cluster[M]) exit(p *process[M]) {
 	p.transport.kill()
 	testprocess.ShutDown(&p.transport.nodes)
 	c.Network.Resume(p.name)
 }
 
-// beginClose calls the closers of a service, once its constructor has returned one.
+// beginClose calls the service's Shutdown or Close methods in the background, once the service's
+// constructor has succeeded. Their context ends after timeout, which is zero after a kill.
 func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 	p.closed = background(func() {
 		<-p.created
@@ -115,7 +122,7 @@ func (c *Cluster[M]) beginClose(p *process[M], timeout time.Duration) {
 			if err != nil {
 				c.end.recordCloseError(fmt.Errorf("the %s of %s has returned: %w", method.name, p.name, err))
 			}
-			if timeout > 0 { // after a kill, errors are the rule
+			if timeout > 0 { // errors are expected after a kill, so they are not logged
 				c.logError(p, method.name, err)
 			}
 		}
@@ -134,7 +141,7 @@ func (c *Cluster[M]) awaitClose(p *process[M]) {
 // close is the cleanup after the test.
 func (c *Cluster[M]) close() {
 	c.t.Helper()
-	c.log.close() // so that a failure is the last thing in the test's output
+	c.log.close() // stop logging, so that a failure is the last thing in the test's output
 	if unknown := c.Network.unknownInFaults(); len(unknown) > 0 {
 		c.t.Logf("memberlisttest: the test has set a fault for %q, but the members were %q", unknown, c.names)
 	}

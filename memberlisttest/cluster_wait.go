@@ -14,28 +14,31 @@ import (
 )
 
 const (
-	// The default of Cluster.Timeout. A member that is cut off alone gives up the others only after several rounds of probes.
+	// The default Cluster.Timeout is baseTimeout plus probesPerMember probe intervals for each
+	// member. It grows with the cluster, because an isolated member declares the others dead only
+	// after several rounds of probes.
 	baseTimeout     = 2 * time.Minute
 	probesPerMember = 20
 
-	// Wait looks at the lists this often in a ProbeInterval.
+	// Wait checks the member lists this many times in each ProbeInterval.
 	checksPerProbe = 10
 
-	// Wait takes the ProbeInterval to be in this range, because tests also set it to zero or to hours.
+	// Wait clamps the ProbeInterval to this range, because some tests set it to zero or to hours.
 	shortestProbe = 20 * time.Millisecond
 	longestProbe  = 5 * time.Second
 )
 
-// Wait waits until the lists agree: each running member lists exactly those running members that it can reach, with their
-// present metadata, and suspects none. So during a partition, each side must list only its own members.
-// The others must have removed a paused member, whose own list does not count.
+// Wait waits until the lists agree: each running member lists exactly those running members that it
+// can reach, with their present metadata, and suspects none. So during a partition, each side must
+// list only its own members. The others must have removed a paused member, whose own list does not
+// count.
 //
-// With names, Wait waits until these members list exactly each other, and ignores the lists of the rest.
-// Use that to say what you expect of packet loss, or of a cut in one direction.
+// With names, Wait waits until these members list exactly each other, and ignores the lists of the
+// rest. Use that to say what you expect of packet loss, or of a cut in one direction.
 //
-// The lists must stay so for one ProbeInterval. In that time, callbacks and rings catch up, and new members open their
-// connections for crash detection. After [Cluster.Timeout], Wait fails the test, and prints who lists whom.
-// It fails at once if no member runs.
+// The lists must stay so for one ProbeInterval. In that time, callbacks and rings catch up, and new
+// members open their connections for crash detection. After [Cluster.Timeout], Wait fails the test,
+// and prints who lists whom. It fails at once if no member runs.
 func (c *Cluster[M]) Wait(names ...string) {
 	c.t.Helper()
 	for _, name := range names {
@@ -43,7 +46,8 @@ func (c *Cluster[M]) Wait(names ...string) {
 			c.t.Fatalf("memberlisttest: cannot wait for %s, which has ended", name)
 		}
 	}
-	if unknown := c.Network.unknownInPartition(); len(unknown) > 0 { // no failure, because they may be added later
+	// Only log unknown names, because the test may add these members later.
+	if unknown := c.Network.unknownInPartition(); len(unknown) > 0 {
 		c.t.Logf("memberlisttest: the partition names %q, but the members are %q", unknown, c.names)
 	}
 	interval := c.probeInterval()
@@ -72,10 +76,11 @@ func (c *Cluster[M]) probeInterval() time.Duration {
 	return min(interval, longestProbe)
 }
 
-// group is members that should list exactly each other, by name.
+// group is a set of members, by name, that should list exactly each other.
 type group[M any] map[string]*process[M]
 
-// groups returns the named members as one group or, without names, the parts of the network.
+// groups returns the named members as one group. Without names, it returns one group for each set
+// of running members that can reach each other.
 func (c *Cluster[M]) groups(names []string) []group[M] {
 	c.t.Helper()
 	parts := [][]string{names}
@@ -104,7 +109,7 @@ func (g group[M]) disagrees() bool {
 	return false
 }
 
-// remark says how an entry of a list differs from its member, or is empty.
+// remark returns why the list entry n is not up to date (suspect, or old metadata), or "" if it is.
 func (g group[M]) remark(n *memberlist.Node) string {
 	p := g[n.Name]
 	switch {

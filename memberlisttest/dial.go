@@ -44,8 +44,8 @@ func (t *Transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	return t.dialNode(context.Background(), n.names[to], to, deadline)
 }
 
-// dialNode dials an address of the node with that name, and counts the attempt. n.mu is held.
-// The caller must signal n.changed when ctx ends.
+// dialNode dials the address to, which belongs to the named node, and counts the attempt in the
+// link's Stats. Network.mu is held. The caller must signal Network.changed when ctx ends.
 func (t *Transport) dialNode(ctx context.Context, name string, to netip.AddrPort, deadline time.Time) (net.Conn, error) {
 	out := t.network.link(t.name, name)
 	out.stats.Dials++
@@ -57,7 +57,8 @@ func (t *Transport) dialNode(ctx context.Context, name string, to netip.AddrPort
 	return c, nil
 }
 
-// dial makes a handshake of one round trip. n.mu is held, except while dial waits.
+// dial simulates the TCP handshake, which takes one round trip. Network.mu is held, except while
+// dial waits.
 func (t *Transport) dial(ctx context.Context, out *link, to netip.AddrPort, deadline time.Time) (*conn, error) {
 	n := t.network
 	back := n.link(out.to, out.from)
@@ -77,12 +78,12 @@ func (t *Transport) dial(ctx context.Context, out *link, to netip.AddrPort, dead
 	return c, nil
 }
 
-// travel waits until one segment has crossed a link. If the link is blocked or loses the
-// segment, it is sent again later. n.mu is held, except while travel waits.
+// travel waits until one handshake segment has crossed a link. If the link is blocked or loses the
+// segment, the segment is sent again later. Network.mu is held, except while travel waits.
 func (t *Transport) travel(ctx context.Context, l *link, deadline time.Time) error {
 	network := t.network
-	var due time.Time // zero: not sent, or blocked
-	lost := false     // due is the time of the next attempt, and not of the arrival
+	var due time.Time // when the segment arrives; zero if it is unsent or blocked
+	lost := false     // if true, due is the time of the retransmission instead
 	timeout := handshakeTimeout
 	for {
 		now := time.Now()
@@ -112,8 +113,8 @@ func (t *Transport) travel(ctx context.Context, l *link, deadline time.Time) err
 	}
 }
 
-// connect makes a stream to the node at an address and puts the other end into the
-// node's accept queue. n.mu is held.
+// connect creates a stream to the node at the address to, and puts the far end into that node's
+// accept queue. It returns false if no node is there or the queue is full. Network.mu is held.
 func (t *Transport) connect(to netip.AddrPort) (*conn, bool) {
 	n := t.network
 	server := n.live[to]

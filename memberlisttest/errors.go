@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// The causes inside a *net.OpError are the same as with real sockets, so that the code
-// under test handles them in the same way.
+// These errors are wrapped in a *net.OpError. They are the same as those of real sockets, so that
+// the code under test handles them in the same way.
 var (
 	errRefused          = os.NewSyscallError("connect", syscall.ECONNREFUSED)
 	errAddrInUse        = os.NewSyscallError("bind", syscall.EADDRINUSE)
@@ -17,8 +17,8 @@ var (
 	errBrokenPipe       = os.NewSyscallError("write", syscall.EPIPE)
 )
 
-// opError returns the error of an operation of this node. network is "udp" or "tcp"; to
-// is invalid if the other address is not known.
+// opError wraps cause in a *net.OpError for an operation of this node. network is "udp" or "tcp".
+// The address to is invalid if the remote address is not known.
 func (t *Transport) opError(op, network string, to netip.AddrPort, cause error) error {
 	e := &net.OpError{Op: op, Net: network, Err: cause}
 	if network == "udp" {

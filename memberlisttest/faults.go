@@ -66,7 +66,7 @@ func (f Faults) valid() Faults {
 	return f
 }
 
-// chance returns the valid probability that is nearest to p, and 0 for NaN.
+// chance clamps p to the range from 0 to 1, and returns 0 for NaN.
 func chance(p float64) float64 {
 	if !(p > 0) {
 		return 0
@@ -74,12 +74,13 @@ func chance(p float64) float64 {
 	return min(p, 1)
 }
 
-// topology has everything that the user has set. Network.mu guards it.
+// topology holds all faults, cuts, partitions and pauses that the test has set. Network.mu guards
+// it.
 type topology struct {
 	faults Faults
 	byLink map[linkKey]Faults
 	cuts   map[linkKey]struct{}
-	groups map[string]int // name → group; names that are absent are in group 0
+	groups map[string]int // partition group by node name; absent names are in group 0
 	paused map[string]struct{}
 }
 
@@ -119,8 +120,8 @@ func (t *topology) on(from, to string) Faults {
 	return t.faults
 }
 
-// patterns returns the arguments of SetLink and Cut that apply to a link, the most
-// specific first.
+// patterns returns the four keys that match a link, with and without the wildcard Any. The most
+// specific comes first.
 func patterns(from, to string) [4]linkKey {
 	return [4]linkKey{{from, to}, {from, Any}, {Any, to}, {Any, Any}}
 }

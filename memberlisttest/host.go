@@ -13,16 +13,18 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// outsider is the name of the client of Network.DialContext. No member of a Cluster can have it.
+// outsider is the node name from which Network.DialContext dials. No member of a Cluster can have
+// it, because it contains a slash.
 const outsider = "/outside"
 
 var outsiderIP = netip.MustParseAddr("192.0.2.1")
 
-// connectTimeout is when Linux gives up a connection attempt that gets no answer.
+// connectTimeout is how long Linux keeps trying a connection attempt that gets no answer.
 const connectTimeout = 127 * time.Second
 
-// hostWindow is above the flow control of HTTP/2. Package net/http holds a mutex while it writes
-// a frame, so a write that waits can stop virtual time.
+// hostWindow is how many unread bytes a connection of a Host buffers. It exceeds the flow-control
+// window of HTTP/2, so that such writes never block. Package net/http holds a mutex while it writes
+// a frame, and a goroutine that waits for a mutex stops virtual time.
 const hostWindow = 8 << 20
 
 // Host has the TCP sockets of one member, for the service's own protocol, such as HTTP or gRPC.
@@ -35,7 +37,7 @@ const hostWindow = 8 << 20
 // the member has a new Host with the same address. Without a Cluster, close the listeners yourself.
 type Host struct {
 	sockets   *Transport  // owns the dialed and the accepted connections, and has no port
-	listeners []*listener // the open ones; Network.mu guards it
+	listeners []*listener // the open listeners; Network.mu guards this field
 }
 
 // HostOf returns the Host of the member that has this Config. Call it in the constructor that you
@@ -57,7 +59,7 @@ func (t *Transport) ownHost() *Host {
 	return t.host
 }
 
-// newHost needs n.mu.
+// newHost creates a Host and registers it with the network. n.mu is held.
 func (n *Network) newHost(name string, ip netip.Addr) *Host {
 	h := &Host{sockets: &Transport{network: n, name: name, addr: netip.AddrPortFrom(ip, 0), window: hostWindow, closed: n.closed}}
 	n.hosts[h] = true
@@ -85,7 +87,8 @@ func (h *Host) DialContext(ctx context.Context, network, address string) (net.Co
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
-	// A port that was never open has the faults of its member too.
+	// If the port was never open, find the member by its gossip port, so that the member's faults
+	// still apply.
 	name := cmp.Or(n.names[to], n.names[netip.AddrPortFrom(to.Addr(), Port)])
 	return h.sockets.dialNode(ctx, name, to, time.Now().Add(connectTimeout))
 }
@@ -97,8 +100,8 @@ func (n *Network) DialContext(ctx context.Context, network, address string) (net
 	return n.outside.DialContext(ctx, network, address)
 }
 
-// resolve reads the arguments of DialContext and Listen. An empty or unspecified host stands for
-// h itself. Network.mu is held.
+// resolve converts the arguments of DialContext and Listen to an address. An empty or unspecified
+// host means the IP address of h. Network.mu is held.
 func (h *Host) resolve(network, address string) (netip.AddrPort, error) {
 	if !slices.Contains([]string{"tcp", "tcp4", "tcp6"}, network) {
 		return netip.AddrPort{}, net.UnknownNetworkError(network)
@@ -124,7 +127,7 @@ func (h *Host) resolve(network, address string) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(ip.Unmap(), uint16(port)), nil
 }
 
-// kill closes all sockets of the process that has this transport.
+// kill closes the transport and all sockets of its Host, as the death of a process would.
 func (t *Transport) kill() {
 	h := t.ownHost()
 	t.network.mu.Lock()
@@ -133,7 +136,7 @@ func (t *Transport) kill() {
 	h.shut(time.Now())
 }
 
-// shut needs Network.mu.
+// shut closes all listeners and connections of h. Network.mu is held.
 func (h *Host) shut(now time.Time) {
 	for _, l := range slices.Clone(h.listeners) {
 		l.shut(now)

@@ -11,16 +11,15 @@ import (
 // linkKey names one direction between two nodes.
 type linkKey struct{ from, to string }
 
-// link is one direction between two names. It stays when a node restarts. Each link has
-// its own random generators, so what happens on it depends on the seed and on its own
-// packets, and not on the timing of goroutines that use other links. Network.mu guards
-// it.
+// link is one direction between two node names, and survives a restart of either node. Each link
+// has its own random generators. So its faults depend only on the seed and on its own packets, and
+// not on the timing of goroutines that use other links. Network.mu guards it.
 type link struct {
 	linkKey
 	packets rand.PCG
 	streams rand.PCG
-	seq     uint64    // packets launched, copies included
-	free    time.Time // with a bandwidth: when the bytes accepted so far have left
+	seq     uint64    // number of packets sent so far, including duplicates
+	free    time.Time // with Faults.Bandwidth: when all bytes queued so far will have left
 	stats   Stats
 }
 
@@ -45,11 +44,11 @@ func hash(name, salt string) uint64 {
 	return h.Sum64()
 }
 
-// draw has all random numbers for one packet. Every packet takes all of them, whatever
-// the faults are, so that a changed fault does not change the numbers of later packets.
+// draw holds the random numbers for one packet. Every packet draws all of them, whatever the faults
+// are, so that changing a fault does not shift the numbers of later packets.
 type draw struct {
 	loss, duplicate float64
-	delay, again    delayDraw // for the packet and for its copy
+	delay, again    delayDraw // for the packet and for its duplicate
 }
 
 type delayDraw struct{ jitter, reorder, detour float64 }
@@ -71,7 +70,8 @@ func (f *Faults) delay(d delayDraw) time.Duration {
 	return sum
 }
 
-// depart returns when size bytes that are written now have left, given the bandwidth.
+// depart queues size bytes behind the earlier ones, and returns when they will have left the sender
+// at the link's bandwidth.
 func (l *link) depart(now time.Time, f *Faults, size int) time.Time {
 	if f.Bandwidth == 0 {
 		return now
@@ -94,7 +94,7 @@ func (l *link) arrival(now time.Time, f *Faults, size int) time.Time {
 	return l.depart(now, f, size).Add(f.Latency + jitter)
 }
 
-// parcel is a packet under way. It owns buf.
+// parcel is a packet in flight. It owns buf.
 type parcel struct {
 	due  time.Time
 	seq  uint64
@@ -139,9 +139,9 @@ func (n *Network) transmit(now time.Time, packet parcel) {
 	}
 }
 
-// flight is a heap of parcels to one node. Parcels that are due at the same instant are
-// sorted by sender and then by seq, because the order in which goroutines took the lock
-// differs from run to run.
+// flight is a heap of the packets in flight to one node, ordered by arrival time. Ties are broken
+// by sender and then by seq, because the order in which goroutines took the lock differs from run
+// to run.
 type flight []parcel
 
 func (f flight) Len() int      { return len(f) }

@@ -45,7 +45,8 @@ func (h *Host) Listen(network, address string) (net.Listener, error) {
 	return l, nil
 }
 
-// freePort returns the first free port of ip, or else the last port. n.mu is held.
+// freePort returns ip with its first free port from firstFreePort on, or with port 65535 if none is
+// free. n.mu is held.
 func (n *Network) freePort(ip netip.Addr) netip.AddrPort {
 	addr := netip.AddrPortFrom(ip, firstFreePort)
 	for n.live[addr] != nil && addr.Port() < 1<<16-1 {
@@ -84,9 +85,9 @@ func (l *listener) Close() error {
 	return nil
 }
 
-// shut needs Network.mu.
+// shut closes the port and removes l from its Host. Network.mu is held.
 func (l *listener) shut(now time.Time) {
 	l.port.shut(now)
-	close(l.port.streams) // ends Accept
+	close(l.port.streams) // makes a blocked Accept return
 	l.host.listeners = slices.DeleteFunc(l.host.listeners, func(other *listener) bool { return other == l })
 }

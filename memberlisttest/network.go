@@ -21,7 +21,7 @@ const (
 
 	acceptBacklog = 128             // streams to one node that wait in StreamCh
 	maxPacket     = 65507           // payload of a UDP datagram over IPv4
-	maxFlight     = 1 << 16         // packets under way to one node
+	maxFlight     = 1 << 16         // packets in flight to one node
 	streamWindow  = 256 << 10       // bytes written to a stream and not yet read
 	maxSegment    = 16 << 10        // bytes of a stream that arrive together
 	maxBacklog    = 2 * time.Second // longest wait of a packet because of Faults.Bandwidth
@@ -62,20 +62,20 @@ type Network struct {
 	inbox int
 	tap   func(from, to string, packet []byte)
 
-	outside *Host // of DialContext
+	outside *Host // the Host from which Network.DialContext dials
 
 	mu       sync.Mutex // never held while waiting
 	topology topology
 	links    map[linkKey]*link
-	live     map[netip.AddrPort]*Transport // running nodes
+	live     map[netip.AddrPort]*Transport // running nodes, and listeners of Hosts
 	names    map[netip.AddrPort]string     // the latest node at each address
 	last     map[string]netip.AddrPort     // the latest address of each name
-	inFaults map[string]bool               // the names that a fault has been set or ended for
-	hosts    map[*Host]bool                // the open ones
+	inFaults map[string]bool               // every node name that a fault method has been given
+	hosts    map[*Host]bool                // the hosts that are still open
 	conns    []*conn                       // open ends of streams, oldest first
-	changed  broadcast                     // the topology or the set of running nodes changed
+	changed  broadcast                     // signalled when nodes or faults change
 	assigned int
-	ports    uint16 // ephemeral ports given to dialing ends
+	ports    uint16 // number of ephemeral ports assigned so far
 	closed   bool
 }
 
@@ -117,7 +117,7 @@ func (n *Network) Transport(name string) *Transport {
 	return n.connect(name, n.addrFor(name))
 }
 
-// reserve returns the address that the next Transport of this name gets.
+// reserve assigns the address that the next Transport of this name will get, and returns it.
 func (n *Network) reserve(name string) netip.AddrPort {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -172,8 +172,8 @@ func (n *Network) connect(name string, addr netip.AddrPort) *Transport {
 	return t
 }
 
-// unusedAddr returns an address that no node has had. After 16 million addresses it
-// returns one that no running node has. n.mu is held.
+// unusedAddr returns an address that no node has had. Once all 16 million addresses have been
+// assigned, it reuses one that no running node has. n.mu is held.
 func (n *Network) unusedAddr() netip.AddrPort {
 	for {
 		i := n.assigned % assignable
@@ -206,7 +206,8 @@ func (n *Network) Close() {
 	}
 }
 
-// change calls f and wakes all goroutines that wait for a change.
+// change calls f under the lock to change the topology. It then applies the change to all streams,
+// and wakes the goroutines that wait in a read or a dial.
 func (n *Network) change(f func(now time.Time)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -219,7 +220,7 @@ func (n *Network) change(f func(now time.Time)) {
 	n.changed.signal()
 }
 
-// forget removes a closed end from the list of streams. n.mu is held.
+// forget removes a closed connection from n.conns. n.mu is held.
 func (n *Network) forget(c *conn) {
 	if i := slices.Index(n.conns, c); i >= 0 {
 		n.conns = slices.Delete(n.conns, i, i+1)
@@ -245,7 +246,8 @@ func (n *Network) await(b *broadcast, deadline time.Time) {
 	}
 }
 
-// broadcast wakes all goroutines that wait for it. Network.mu guards it.
+// broadcast is a condition variable based on a channel: signal wakes all goroutines that wait.
+// Network.mu guards it.
 type broadcast struct{ ch chan struct{} }
 
 func (b *broadcast) wait() <-chan struct{} {

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// This file tells a Cluster who can reach whom.
+// This file tells a Cluster which nodes can reach each other, and which names that the test has
+// passed to Cut, Pause and the like belong to no node.
 
 // canDial reports whether streams pass between two nodes.
 func (n *Network) canDial(a, b string) bool {
@@ -15,8 +16,8 @@ func (n *Network) canDial(a, b string) bool {
 	return !n.topology.streamBlocked(a, b) && !n.topology.streamBlocked(b, a)
 }
 
-// parts divides the nodes that are not paused into those that reach each other, directly or through
-// others. Only links that are open in both directions count.
+// parts groups the named nodes into sets that reach each other, directly or through other nodes. It
+// leaves out paused nodes, and uses only links that are open in both directions.
 func (n *Network) parts(names []string) (parts [][]string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -40,7 +41,8 @@ func (n *Network) parts(names []string) (parts [][]string) {
 	return parts
 }
 
-// recordNames remembers the names in a fault, which may be mistyped.
+// recordNames records the node names that a fault refers to, so that a Cluster can report mistyped
+// ones.
 func (n *Network) recordNames(names ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -51,7 +53,7 @@ func (n *Network) recordNames(names ...string) {
 	}
 }
 
-// unknownInFaults returns the names in all faults so far that no node has had.
+// unknownInFaults returns the names that a fault has referred to, but that no node has ever had.
 func (n *Network) unknownInFaults() []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()

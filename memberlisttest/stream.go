@@ -14,25 +14,25 @@ type pipe struct {
 	link    *link
 	flight  []segment    // written and not yet arrived, in order
 	arrived bytes.Buffer // arrived and not yet read
-	waiting int          // bytes in flight and arrived
-	window  int          // the limit of waiting
+	waiting int          // total bytes in flight and arrived
+	window  int          // Write blocks while waiting is at this limit
 	lost    int          // bytes written since the reading end has closed
-	lastDue time.Time    // when the last segment of flight arrives
-	loss    float64      // the StreamLoss with which flight was sent
-	held    bool         // the link is blocked: flight does not move
-	ended   bool         // the end has arrived: Read returns io.EOF after arrived
+	lastDue time.Time    // when the last segment in flight arrives
+	loss    float64      // the StreamLoss when the segments in flight were sent
+	held    bool         // the link is blocked, so no segment arrives
+	ended   bool         // the close has arrived: Read returns io.EOF after the last byte
 	dead    bool         // the reading end is closed: send drops everything
 	changed broadcast
 }
 
-// segment is a part of a stream, or its end.
+// segment is a chunk of a stream's bytes or, if end is set, the writer's close.
 type segment struct {
 	due  time.Time
 	data []byte
 	end  bool
 }
 
-// send adds a segment. Network.mu is held.
+// send puts a segment in flight. Network.mu is held.
 func (p *pipe) send(now time.Time, s segment) {
 	if p.dead {
 		p.lost += len(s.data)
@@ -46,8 +46,8 @@ func (p *pipe) send(now time.Time, s segment) {
 	p.changed.signal()
 }
 
-// due returns when bytes that are sent now arrive if nothing blocks them. They never
-// overtake earlier bytes.
+// due returns the arrival time of size bytes that are sent now, assuming that the link is not
+// blocked. They never overtake earlier bytes.
 func (p *pipe) due(now time.Time, size int) time.Time {
 	f := p.network.topology.on(p.link.from, p.link.to)
 	due := p.link.arrival(now, &f, size).Add(p.link.stall(&f, size))
@@ -58,7 +58,8 @@ func (p *pipe) due(now time.Time, size int) time.Time {
 	return due
 }
 
-// land moves the segments that are due from flight to arrived. Network.mu is held.
+// land moves the segments whose arrival time has come from p.flight to p.arrived. Network.mu is
+// held.
 func (p *pipe) land(now time.Time) {
 	if p.held {
 		return
@@ -72,9 +73,9 @@ func (p *pipe) land(now time.Time) {
 	}
 }
 
-// applyTopology must be called whenever the topology changes. Segments that were due before the
-// link was blocked have arrived; the others are sent again when the link is open again,
-// or when its StreamLoss changes. Network.mu is held.
+// applyTopology updates the pipe, and must be called after each change of the topology. Segments
+// that were due before the link was blocked still arrive. The others are sent again when the link
+// reopens, or when its StreamLoss changes. Network.mu is held.
 func (p *pipe) applyTopology(now time.Time) {
 	p.land(now)
 	blocked := p.network.topology.streamBlocked(p.link.from, p.link.to)
@@ -89,8 +90,7 @@ func (p *pipe) applyTopology(now time.Time) {
 	p.land(now)
 }
 
-// next returns when the next segment arrives, or zero if none will until something
-// changes.
+// next returns when the next segment arrives, or zero if none is in flight or the link is blocked.
 func (p *pipe) next() time.Time {
 	if p.held || len(p.flight) == 0 {
 		return time.Time{}
@@ -144,9 +144,8 @@ func (c *conn) Read(b []byte) (int, error) {
 	}
 }
 
-// Write waits while a window of bytes is not yet read, until the deadline. Bytes for an
-// end that has been closed are lost. Write returns an error when this end knows that the
-// other is closed.
+// Write blocks while the window is full of unread bytes, until the deadline. If the other end has
+// closed, the bytes are lost, and Write fails once that close has arrived here.
 func (c *conn) Write(b []byte) (int, error) {
 	network := c.network
 	network.mu.Lock()
@@ -166,7 +165,10 @@ func (c *conn) Write(b []byte) (int, error) {
 			return written, nil
 		}
 		ofHost := c.out.window == hostWindow
-		if ofHost && c.out.lost >= hostWindow { // an endless writer must let time pass until the close arrives
+		// On a Host's connection, block once a full window has been written to the closed peer.
+		// Otherwise a writer in an endless loop would stop virtual time, and the peer's close would
+		// never arrive.
+		if ofHost && c.out.lost >= hostWindow {
 			network.await(&c.in.changed, earliest(c.writeDeadline, c.in.next()))
 			continue
 		}
@@ -223,7 +225,8 @@ func (c *conn) SetWriteDeadline(d time.Time) error {
 	return c.setDeadlines(func() { c.writeDeadline = d })
 }
 
-// setDeadlines also changes the deadlines of calls that are already waiting.
+// setDeadlines calls set under the lock, and wakes blocked reads and writes so that the new
+// deadlines apply to them too.
 func (c *conn) setDeadlines(set func()) error {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()

@@ -108,7 +108,7 @@ func (c *transportCheck) check(t *testing.T, create func(*testing.T, string) mem
 type transportRun struct {
 	t       *testing.T
 	create  func(*testing.T, string) memberlist.Transport
-	timeout time.Duration // how long anything may take
+	timeout time.Duration // the longest time that any step of a check may take
 	peers   []*peer
 }
 
@@ -157,7 +157,7 @@ func (r *transportRun) pair() (a, b *peer, err error) {
 	return a, b, err
 }
 
-// stop shuts down the transports that still run. It gives up on each after r.patience.
+// stop shuts down the transports that still run. It gives up on each after r.timeout.
 func (r *transportRun) stop() {
 	for _, p := range r.peers {
 		if !p.down {
@@ -166,7 +166,7 @@ func (r *transportRun) stop() {
 	}
 }
 
-// shut shuts p down as a Memberlist does, which reads both channels until that is done.
+// shut shuts p down. Like a Memberlist, it keeps reading both channels until Shutdown returns.
 func (r *transportRun) shut(p *peer) error {
 	p.down = true
 	done := r.async(p.Shutdown)
@@ -186,10 +186,10 @@ func (r *transportRun) shut(p *peer) error {
 	}
 }
 
-// errPanic says that a method of the transport panicked.
 var errPanic = errors.New("the transport panicked")
 
-// async calls f on another goroutine and delivers its error. f may never return.
+// async calls f on another goroutine, because f may never return. The channel receives f's error,
+// or errPanic if f panics.
 func (r *transportRun) async(f func() error) <-chan error {
 	done := make(chan error, 1)
 	go func() {
@@ -203,7 +203,7 @@ func (r *transportRun) async(f func() error) <-chan error {
 	return done
 }
 
-// within waits for f to return, at most for the limit.
+// within calls f and returns its error, or a timeout error if f takes longer than limit.
 func (r *transportRun) within(limit time.Duration, what string, f func() error) error {
 	select {
 	case err := <-r.async(f):
@@ -237,7 +237,7 @@ func payload(size int) []byte {
 	return b
 }
 
-// deliver sends a packet until it arrives.
+// deliver sends a packet repeatedly until it arrives, and returns the received packet.
 func (r *transportRun) deliver(from, to *peer, b []byte) (*memberlist.Packet, error) {
 	const tries = 50
 	to.sent[string(b)] = true
@@ -331,7 +331,7 @@ func (r *transportRun) buffers() error {
 			return err
 		}
 		if i%2 == 0 {
-			clear(p.Buf) // as if it were decrypted
+			clear(p.Buf) // overwrite the buffer, as decryption in place does
 			clear(msg)
 		}
 		packets = append(packets, p)
@@ -387,7 +387,8 @@ func (r *transportRun) concurrency() error {
 	return nil
 }
 
-// drainUntil reads the packets of p until done delivers.
+// drainUntil discards the packets that p receives until a result arrives on done, and returns that
+// result.
 func (r *transportRun) drainUntil(p *peer, done <-chan error) error {
 	for timeout := time.After(r.timeout); ; {
 		select {
@@ -413,7 +414,9 @@ func (r *transportRun) otherPeers() error {
 	if err != nil {
 		return err
 	}
-	if _, err := r.deliver(a, gone, payload(100)); err != nil { // there may be a connection now
+	// Send one packet first, so that a transport that uses connections has one to the peer that
+	// then goes away.
+	if _, err := r.deliver(a, gone, payload(100)); err != nil {
 		return err
 	}
 	if err := r.shut(gone); err != nil {
@@ -511,8 +514,8 @@ func (r *transportRun) streams() error {
 	return err
 }
 
-// exchange is what happens in a push/pull: a question of known length, and an answer that
-// ends with the stream.
+// exchange imitates a push/pull: a request of known length, and a response that ends when the
+// stream is closed.
 func (r *transportRun) exchange(near, far net.Conn) error {
 	defer near.Close()
 	question := payload(100_000)
@@ -615,7 +618,9 @@ func (r *transportRun) dialTimeout() error {
 			}
 		}
 		if err := r.within(r.timeout/2, "dialing with a timeout of 50 ms a peer that "+state, func() error {
-			if c, err := a.dial(b, mostDelay/5); err == nil { // the host may accept for the transport
+			// The dial may succeed, because the kernel accepts connections even if the transport
+			// does not.
+			if c, err := a.dial(b, mostDelay/5); err == nil {
 				c.Close()
 			}
 			return nil
@@ -658,7 +663,9 @@ func (r *transportRun) shutdown() error {
 		return err
 	}
 	isDown.Store(true)
-	late := a.receives(afterwards, mostDelay) // earlier packets may still wait for a reader, in the channel or before it
+	// Look only for a packet that was written after Shutdown. Earlier packets may still be queued
+	// in the channel or inside the transport.
+	late := a.receives(afterwards, mostDelay)
 	enough.Store(true)
 	for _, w := range writing {
 		if err := r.drainUntil(b, w); err != nil {

@@ -17,19 +17,19 @@ import (
 // so it can be the Transport of a memberlist.Config. [Network.Transport] makes one. All
 // methods may be called from any goroutine.
 type Transport struct {
-	nodes // that run on this transport
+	nodes // the Memberlist and layers that run on this transport, for Cluster.Kill to stop
 
 	network *Network
 	name    string
 	addr    netip.AddrPort
-	window  int // of the streams that it dials; 0 means streamWindow
+	window  int // buffer size of the streams that it dials; 0 means streamWindow
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 
 	// Network.mu guards what follows.
-	flight flight      // packets under way to this node
-	timer  *time.Timer // calls land when the first packet of flight is due; nil until needed
-	armed  time.Time   // when the timer fires; zero: it is not running
+	flight flight      // packets in flight to this node
+	timer  *time.Timer // calls land when the next packet is due; nil until needed
+	armed  time.Time   // when the timer fires; zero if it is not running
 	inbox  []parcel    // packets that arrived while the node was paused
 	outbox []parcel    // packets that were written while the node was paused
 	host   *Host       // nil until needed
@@ -301,7 +301,7 @@ func (n *Network) named(name string) []*Transport {
 	return found
 }
 
-// parseAddr parses "ip:port". The network has no host names.
+// parseAddr parses "ip:port". It resolves no host names.
 func parseAddr(s string) (netip.AddrPort, error) {
 	addr, err := netip.ParseAddrPort(s)
 	if err != nil {
