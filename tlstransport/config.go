@@ -71,8 +71,8 @@ type Config struct {
 	// New copies it, so RootCAs and ClientCAs are fixed until a restart.
 	//
 	// The certificate is in Certificates, or comes from GetCertificate and GetClientCertificate,
-	// which can renew it. Only both together do that; they come before Certificates. The certificate
-	// must be good for both server and client authentication.
+	// which can renew it. Only both together do that; they come before Certificates. The
+	// certificate must be good for both server and client authentication.
 	//
 	// Both ends always verify each other, whatever ClientAuth says: every holder of a certificate
 	// from RootCAs or ClientCAs can join. If one of the two is nil, the other takes its place. The
@@ -81,7 +81,8 @@ type Config struct {
 	// in both roles. With InsecureSkipVerify and no authorities they decide alone.
 	TLS *tls.Config
 
-	// Plain switches TLS off. Anybody who reaches the port can join then, unless there is a Keyring.
+	// Plain switches TLS off. Anybody who reaches the port can join then, unless there is a
+	// Keyring.
 	Plain bool
 
 	// Verify may refuse a certificate that TLS accepts; see VerifyName. node is the name that this
@@ -90,13 +91,15 @@ type Config struct {
 	Verify func(node string, peer tls.ConnectionState) error
 
 	// Dial opens a TCP connection, for example through a proxy. Nil dials from the IP address of
-	// Listener, wherever that reaches the other end. Package seeds takes any error to mean that no node runs there.
+	// Listener, wherever that reaches the other end. Package seeds takes any error to mean that no
+	// node runs there.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	// Old is the other transport while a cluster moves to this one or back. Its packets and streams
-	// are accepted without a certificate. Connections of this transport are accepted on its port too.
-	// So with a memberlist.NetTransport the port stays the same, and Listener stays nil. Shutdown shuts
-	// Old down. Finish each step on all members before the next; for a rollback, reverse the order:
+	// are accepted without a certificate. Connections of this transport are accepted on its port
+	// too. So with a memberlist.NetTransport the port stays the same, and Listener stays nil.
+	// Shutdown shuts Old down. Finish each step on all members before the next; for a rollback,
+	// reverse the order:
 	//
 	//  1. Set Old, and let SendOld return true.
 	//  2. Let SendOld return false.

@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// keepAlive is the time between the TCP keepalives of a dialer. The other end waits twice as long.
-// With Go's default of 15 s, a large cluster would send more keepalives than pings.
+// keepAlive is the idle time before the dialing end sends a TCP keepalive. The accepting end waits
+// twice as long. With Go's default of 15 s, a large cluster would send more keepalives than pings.
 const keepAlive = time.Minute
 
 // conn is a connection that Shutdown closes.
 type conn struct {
-	net.Conn // raw, or TLS on top of it
+	net.Conn // the field raw, or a TLS connection on top of it
 
 	raw    net.Conn
-	open   context.Context // ends with Close and with Shutdown
+	open   context.Context // cancelled by Close and by Shutdown
 	cancel context.CancelFunc
 }
 
@@ -33,14 +33,14 @@ func (t *Transport) newConn(nc net.Conn, keepAlive time.Duration) *conn {
 	return c
 }
 
-// Close leaves out the closing alert of TLS, because writing that can block for five seconds. The
-// library notices a message that is cut short without the alert.
+// Close closes the raw connection without sending the TLS close_notify alert, because writing that
+// can block for five seconds. The library detects a truncated message without the alert.
 func (c *conn) Close() error {
 	defer c.cancel()
 	return c.raw.Close()
 }
 
-// peeked is a connection whose first byte has been read, and is to be read again.
+// peeked is a connection whose first byte has already been read. Read returns that byte again.
 type peeked struct {
 	net.Conn
 	first []byte

@@ -34,7 +34,8 @@ func (t *Transport) ConfigureServer(server *http.Server) error {
 	server.TLSConfig = conf
 	if server.TLSNextProto == nil {
 		server.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){}
-		if server.Protocols == nil { // otherwise the map would switch HTTP/2 off
+		// A non-nil TLSNextProto switches HTTP/2 off, unless Protocols enables it explicitly.
+		if server.Protocols == nil {
 			server.Protocols = new(http.Protocols)
 			server.Protocols.SetHTTP1(true)
 			server.Protocols.SetHTTP2(true)

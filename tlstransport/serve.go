@@ -13,8 +13,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wait"
 )
 
-// firstOfTLS is the first byte of a TLS handshake. No stream of the library begins with it, or
-// with the first byte of hub.Magic.
+// firstOfTLS is the first byte of a TLS handshake. One byte is enough to tell the kinds of
+// connections apart: no stream of Config.Old begins with this byte, or with the first byte of
+// hub.Magic.
 const firstOfTLS = 0x16
 
 var (
@@ -22,7 +23,7 @@ var (
 	errTLS   = errors.New("the other end uses TLS, and this node does not")
 )
 
-// acceptLoop ends when Shutdown closes the Listener.
+// acceptLoop accepts and serves connections until Shutdown closes the Listener.
 func (t *Transport) acceptLoop() {
 	var backoff wait.Backoff
 	for {
@@ -40,7 +41,8 @@ func (t *Transport) acceptLoop() {
 	}
 }
 
-// oldLoop reads the channels of Old until Old has shut down, as the library would.
+// oldLoop forwards the packets and streams of Config.Old to this transport. Like a Memberlist, it
+// keeps reading both channels until the Shutdown of Old has returned.
 func (t *Transport) oldLoop() {
 	packets := t.conf.Old.PacketCh()
 	streams := t.conf.Old.StreamCh()
@@ -93,7 +95,9 @@ func (t *Transport) serve(c *conn, inbound *hub.Guest) {
 	c.Close()
 }
 
-// handshake finds out what a connection brings, and reports whether that may be used.
+// handshake performs the TLS handshake, if any, on an inbound connection, and answers the dialer's
+// hello. kind says whether the connection carries packets or a stream. ok is false if it is
+// refused.
 func (t *Transport) handshake(c *conn, inbound *hub.Guest) (kind hub.Kind, ok bool) {
 	var err error
 	secure, _ := c.Conn.(*tls.Conn)
@@ -103,7 +107,7 @@ func (t *Transport) handshake(c *conn, inbound *hub.Guest) (kind hub.Kind, ok bo
 		c.Conn = &peeked{c.raw, first}
 		switch {
 		case err != nil && inbound.Context.Err() == nil:
-			return 0, false // opened and closed again, as health checks do
+			return 0, false // closed before its first byte, as by a health check: not logged
 		case err != nil:
 		case first[0] == firstOfTLS && t.server == nil:
 			err = errTLS

@@ -76,7 +76,8 @@ func (t *Transport) Attach(name string, log *logs.Logger, meter *meter.Meter) (k
 }
 
 // FinalAdvertiseAddr returns ip and port or, if ip is empty, the address of the Listener. For a
-// Listener on all interfaces that is a private address of this host. Without a Listener, Old decides.
+// Listener on all interfaces that is a private address of this host. Without a Listener, Old
+// decides.
 func (t *Transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	if t.conf.Listener != nil || t.conf.Old == nil {
 		return t.hub.Advertise(t.bound, ip, port)
@@ -130,8 +131,8 @@ func (t *Transport) DialAddressTimeout(to memberlist.Address, timeout time.Durat
 
 func (t *Transport) sendsOld() bool { return t.conf.SendOld != nil && t.conf.SendOld() }
 
-// dial is the hub.Dialer. It returns the errors of TCP as they are, because a refused connection
-// tells the library of a crash.
+// dial implements hub.Dialer. Its error keeps the TCP error, because crash detection needs to
+// recognize a refused connection.
 func (t *Transport) dial(ctx context.Context, addr string, conf *tls.Config) (net.Conn, error) {
 	var raw net.Conn
 	var err error
