@@ -1,16 +1,19 @@
-// Package promcollector puts the metrics of one Memberlist into a registry of Prometheus' client_golang:
+// Package promcollector puts the metrics of one Memberlist into a registry of Prometheus'
+// client_golang:
 //
 //	registry.MustRegister(promcollector.New(list))
 //
-// The series are those of the agent's /metrics, so the alert rules and the dashboard in the folder deploy work on
-// them. They include those of serf, broadcast and view, which are 0 or absent unless these run on the list.
-// No global state is used.
+// The series are those of the agent's /metrics, so the alert rules and the dashboard in the folder
+// deploy work on them. They include those of serf, broadcast and view, which are 0 or absent unless
+// these run on the list. No global state is used.
 //
-// For several lists in one registry, give each a label with prometheus.WrapRegistererWith. Config.MetricLabels does
-// not apply. The Prometheus sink of go-metrics has some of the same names, so it must not share the registry.
+// For several lists in one registry, give each a label with prometheus.WrapRegistererWith.
+// Config.MetricLabels does not apply. The Prometheus sink of go-metrics has some of the same names,
+// so it must not share the registry.
 //
-// The collector is unchecked in the terms of client_golang. So Unregister does not find it, and a mistake shows only
-// when a scrape fails: registering a list twice, or adding a label that the series have, such as state or version.
+// The collector is unchecked in the terms of client_golang. So Unregister does not find it, and a
+// mistake shows only when a scrape fails: registering a list twice, or adding a label that the
+// series have, such as state or version.
 package promcollector
 
 import (
@@ -25,26 +28,29 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-// New returns a collector for list. Its counters begin at the first call for that list, so call New right after
-// memberlist.Create. After the Shutdown of list the collector has no series, and a new list may take its labels.
+// New returns a collector for list. Its counters begin at the first call for that list, so call New
+// right after memberlist.Create. After the Shutdown of list the collector has no series, and a new
+// list may take its labels.
 func New(list *memberlist.Memberlist) prometheus.Collector {
 	return ForServer(status.New(list, status.Options{Metrics: status.NodeMetrics(list)}))
 }
 
-// ForServer is New for a program that has a status page. Set its Options.Metrics to status.NodeMetrics(list).
-// With status.MapAlways, the collector also has the series of the latency map.
+// ForServer is New for a program that has a status page. Set its Options.Metrics to
+// status.NodeMetrics(list). With status.MapAlways, the collector also has the series of the latency
+// map.
 func ForServer(server *status.Server) prometheus.Collector { return collector{server} }
 
 type collector struct{ server *status.Server }
 
-// Describe describes nothing, because user events and queries add names at run time.
+// Describe sends no descriptors, because user events and queries add metric names at run time.
 func (collector) Describe(chan<- *prometheus.Desc) {}
 
-// Collect parses the text of /metrics, so the two cannot differ.
+// Collect parses the text that the server writes for /metrics, so that the collector always has the
+// same series.
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	var text bytes.Buffer
 	if c.server.WriteMetrics(&text) != nil {
-		return // the server is closed
+		return // the status server has been closed
 	}
 	for decoder := expfmt.NewDecoder(&text, "text/plain; version=0.0.4"); ; {
 		family := new(dto.MetricFamily)
