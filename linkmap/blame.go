@@ -324,7 +324,8 @@ func (m *Map) narrow(f Finding, probes []observed) Finding {
 			ends[o.target.index]++
 		}
 	}
-	hosts := slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool { return 10*ends[s.index] < oneHostTenths*bad })
+	// A single host is blamed if it is at one end of at least nine in ten bad probes.
+	hosts := slices.DeleteFunc(slices.Clone(m.sources), func(s *source) bool { return 10*ends[s.index] < 9*bad })
 	if len(hosts) == 1 {
 		return Finding{Kind: Host, Where: []Place{hosts[0].place()}}
 	}

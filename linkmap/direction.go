@@ -53,8 +53,10 @@ func (m *Map) lostLeg(prober *source, p probe) leg {
 	before := longestProbe*m.o.Interval + time.Second
 	const after = time.Second
 	near := between(target.received, p.at-ticks(before), p.at+ticks(after))
-	if time.Duration(len(near))*m.o.Interval >= (before+after)*fullLogQuarters/quarters {
-		return 0 // the target logs at most two pings an interval, so it may have skipped this one
+	// The target logs at most two pings an interval. Close to that rate, it may have skipped this
+	// one.
+	if time.Duration(len(near))*m.o.Interval >= (before+after)*7/4 {
+		return 0
 	}
 	if slices.ContainsFunc(near, func(r probe) bool { return r.peer == prober.hash && r.value == p.value }) {
 		return back

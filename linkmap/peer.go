@@ -33,8 +33,8 @@ func (p *Peer) Usual() Range {
 	}
 	spread := peerDeviations * p.deviation
 	return Range{
-		Low:  max(p.RTT-spread, p.RTT/peerLowDivisor),
-		High: p.RTT + max(spread, p.RTT/peerSpread, peerMargin),
+		Low:  max(p.RTT-spread, p.RTT/2),               // a large deviation must not take it to zero
+		High: p.RTT + max(spread, p.RTT/2, peerMargin), // a steady path has almost no deviation
 	}
 }
 
@@ -62,7 +62,7 @@ func (p *Peer) Add(probe memberlist.Probe) (slow bool) {
 	}
 	if p.samples == 0 {
 		p.RTT = probe.RTT
-		p.deviation = probe.RTT / firstDeviation
+		p.deviation = probe.RTT / 4 // a guess, because one sample has no deviation
 	}
 	p.samples++
 	p.slowSince = time.Time{}

@@ -27,9 +27,6 @@ import "time"
 //   - lowestBase < networkBase < cutLoss.
 //   - maxGroups groups fit into a Matrix.
 
-// quarters divides the factors that are given in quarters.
-const quarters = 4
-
 // Fetching the probe logs. collect.go explains tails, samples and rows.
 const (
 	defaultRate = 256_000 // bytes a second
@@ -146,17 +143,10 @@ const (
 	// is about 4 % of the packets.
 	networkBase = 0.08
 
-	// A single host is blamed if it is at one end of at least oneHostTenths in ten bad probes.
-	oneHostTenths = 9
-
 	// A link is treated as cut if its loss is cutLoss or more. For a split, the last cutProbes
 	// probes of each link must all have failed.
 	cutLoss   = 0.8
 	cutProbes = 2 * fewestBad
-
-	// A member logs at most two received pings in a ProbeInterval. If its log has
-	// fullLogQuarters/quarters pings an interval or more, it may have skipped one.
-	fullLogQuarters = 7
 
 	// fewestLegs is how many lost packets are needed to report a direction. With equal loss in both
 	// directions, the chance that all ten go the same way is 1 in 500.
@@ -185,14 +175,10 @@ const (
 	// few round trips. So it is still updated while its link is only slightly above it.
 	trustedSlot = 5 * time.Minute / fewestSlots
 
-	// A usual range needs the medians of fewestMedians slots. It goes from lowQuarters/quarters of
-	// the lowest median to highQuarters/quarters of the highest, plus rangeMargin on each side. It
-	// begins no lower than the lowest median divided by lowDivisor.
+	// A usual range needs the medians of fewestMedians slots. rangeMargin widens it on each side,
+	// for very short round trips.
 	fewestMedians = 3
-	lowQuarters   = 3
-	highQuarters  = 5
 	rangeMargin   = 200 * time.Microsecond
-	lowDivisor    = 2
 
 	// If distantShare or more of a link's probes go to distant hosts, the link's median may jump to
 	// their round trip.
@@ -246,16 +232,12 @@ const (
 	peerSamples    = 5  // round trips needed for a usual range
 
 	// Peer.Usual is RTT plus or minus peerDeviations deviations. Its upper end is at least
-	// RTT/peerSpread and at least peerMargin above RTT. Its lower end is at least
-	// RTT/peerLowDivisor.
-	peerLowDivisor = 2
+	// peerMargin above RTT.
 	peerDeviations = 4
-	peerSpread     = 2
 	peerMargin     = time.Millisecond
 
 	// A new round trip has the weight 1/rttSmoothing in RTT, and 1/deviationSmoothing in the
-	// deviation. The deviation begins at RTT/firstDeviation.
+	// deviation.
 	rttSmoothing       = 8
 	deviationSmoothing = 4
-	firstDeviation     = 4
 )

@@ -27,9 +27,11 @@ func rangeOf(medians []time.Duration) Range {
 	slices.Sort(medians)
 	lowest := medians[0]
 	highest := medians[len(medians)-2]
+	// A quarter on each side allows for ordinary variation. The lower end keeps half of the lowest
+	// median, because rangeMargin could take a very short round trip below zero.
 	return Range{
-		Low:  max(lowest*lowQuarters/quarters-rangeMargin, lowest/lowDivisor),
-		High: highest*highQuarters/quarters + rangeMargin,
+		Low:  max(lowest*3/4-rangeMargin, lowest/2),
+		High: highest*5/4 + rangeMargin,
 	}
 }
 
