@@ -149,8 +149,8 @@ func (c *Core) KnowShared(now time.Time, shared *SharedMembers) {
 	c.Know(now, nil)
 }
 
-// Borrow is like KnowShared, but the memory of the member list is only lent. The core may run until
-// the next call of Borrow or Resume.
+// Borrow is like KnowShared, but in a very large simulation, all cores use one member list in turn.
+// This core may run only until Borrow or Resume gives that list to another core.
 func (c *Core) Borrow(now time.Time, shared *SharedMembers) *Loan {
 	l := shared.Lend(&c.table)
 	c.Know(now, nil)

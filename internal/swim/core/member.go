@@ -139,9 +139,9 @@ func (c *Core) areOwnVersions(vsn []byte) bool {
 		key := c.credentialOf(vsn).key
 		foreign = key != nil && !bytes.Equal(key, c.signing.own.Key)
 		if wire.HasIdentity(vsn) && r.HasChannel() && swim.FlagsOf(vsn)&swim.FlagChannel == 0 {
-			// The message lacks FlagChannel but still has its identity, so forwarding did not drop
-			// the flag. An earlier process of this node signed it. Refute it, or the members would
-			// keep it.
+			// A forwarder drops the flags and the signature together. These bytes have their
+			// signature but lack a flag of this process, so an earlier process signed them. Calling
+			// them foreign makes this node refute them; otherwise the members would keep them.
 			return false
 		}
 	}

@@ -133,10 +133,12 @@ func (c *Core) ShareState(now time.Time, names []string) {
 }
 
 // repairBroadcasts makes up for missed broadcasts with a push/pull that includes the program's
-// state, if one is due. Regular push/pulls do not wait for it, because the peer may be cut off too.
+// state, if one is due. It runs beside the regular push/pulls, so that an unreachable peer does not
+// hold those up.
 //
-// The peer's member list is read first, to detect a restarted process. That must get no state until
-// its Join has said what to do with old events.
+// The peer's member list is read first, to detect a restarted process. Such a process must get no
+// state before it has joined, because only its Join says whether old events of package serf are
+// delivered.
 func (c *Core) repairBroadcasts(now time.Time) {
 	due := c.reconcile.UserStateSyncDue(now)
 	if !due || c.leaving || c.health.Overloaded() {
