@@ -16,9 +16,9 @@ import (
 //	            alive b, newer ──► b stays
 //
 // Only a few nodes send the first ping. The others wait one gossipTick longer, and usually receive
-// a refutation before they would ask. They do not ping an unverified member at all (except as
-// mayPingUnverified allows), because a non-member could forge members that leave, and make all
-// nodes ping one address.
+// a refutation before they would ask. They do not ping an unverified member about a gossiped
+// message (except as mayPingUnverified allows), because a non-member could forge members that
+// leave, and make all nodes ping one address.
 //
 // An ack is no refutation, because a node that has left answers until its process ends. Its ack
 // says that it has left, which ends the wait. hashicorp/memberlist does not say so; exitCheck
@@ -68,9 +68,10 @@ const maxLeaveCheckTime = time.Second
 
 // startLeaveCheck handles a leave message of m, which is alive or suspect here.
 func (c *Core) startLeaveCheck(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
-	// Ping m now if it has an identity key and its address is not yet confirmed. Such a member gets
-	// neither gossip nor a later ping, so it would have no chance to refute.
-	mustAsk := c.keyed(m) && !c.isVerified(now, m)
+	// An unverified member gets no later ping. So ping it now if the leave message is not gossiped
+	// during the check, or it would have no chance to refute.
+	gossiped := !c.keyed(m) && !c.merge.running
+	mustAsk := !gossiped && !c.isVerified(now, m)
 	if mustAsk && !c.mayAsk(now, m) {
 		return
 	}
@@ -86,7 +87,7 @@ func (c *Core) startLeaveCheck(now time.Time, m *member, incarnation uint32, sen
 	gossipWaits := false
 	if c.merge.running {
 		half = maxLeaveCheckTime / 2
-	} else if !c.keyed(m) {
+	} else if gossiped {
 		gossipWaits = c.passLeaveOn(now, m, sender)
 	}
 	f := &leaveCheck{member: m, expires: now.Add(2 * half), listed: c.merge.running, gossipWaits: gossipWaits}

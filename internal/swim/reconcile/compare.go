@@ -240,7 +240,7 @@ func (r *Reconciler) entriesAt(ranks []uint32) (entries []swim.Entry) {
 		for m := range r.table.WithRank(rank) {
 			entries = append(entries, m.Entry())
 		}
-		if g, ok := r.tombstones[rank]; ok && r.table.Named(g.name) == nil {
+		if g, ok := r.tombstones[rank]; ok && !g.lifted && r.table.Named(g.name) == nil {
 			dead := &swim.Record{Node: swim.Node{Name: g.name, State: swim.Dead}}
 			entries = append(entries, swim.Entry{Node: dead, Incarnation: g.incarnation})
 		}

@@ -31,9 +31,10 @@ type cluster struct {
 // member is one node of a cluster with everything that it was told.
 type member struct {
 	*memberlist.Memberlist
-	name   string
-	events *memberlisttest.Events
-	user   *userData
+	name      string
+	transport *memberlisttest.Transport
+	events    *memberlisttest.Events
+	user      *userData
 }
 
 const (
@@ -103,7 +104,7 @@ func memberName(i int) string { return fmt.Sprintf("m%02d", i) }
 // create starts a member that knows no other. It is shut down when the test ends.
 func (c *cluster) create(name string, transport *memberlisttest.Transport) *member {
 	c.t.Helper()
-	m := &member{name: name, events: new(memberlisttest.Events), user: new(userData)}
+	m := &member{name: name, transport: transport, events: new(memberlisttest.Events), user: new(userData)}
 	conf := memberlist.DefaultLANConfig()
 	conf.Name = name
 	conf.Transport = transport

@@ -1,0 +1,130 @@
+package core
+
+import (
+	"fmt"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/admit"
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
+)
+
+// seedAfterLeaves returns a node among ten that has reaped m1 to m4.
+func seedAfterLeaves() *viewer {
+	seed := newViewer(0, 10)
+	for i := 1; i <= 4; i++ {
+		seed.lose(fmt.Sprint("m", i), swim.Left)
+	}
+	seed.now = seed.now.Add(seed.p.GossipToDead + time.Second)
+	seed.reap(seed.now)
+	seed.effects()
+	return seed
+}
+
+// mergeListOf lets v merge the member list of another node, and returns the dead messages that v
+// sends because of it.
+func (v *viewer) mergeListOf(t *testing.T, other *viewer, partial bool) (sent []wire.Dead) {
+	var states []wire.NodeState
+	for _, e := range other.AppendEntries(nil) {
+		states = append(states, e.Wire(new(swim.Versions)))
+	}
+	origin, _ := v.BeginMerge(netip.Addr{}, false, nil, len(states))
+	if partial {
+		origin = origin.Partial()
+	}
+	v.Merge(v.now, origin, states)
+	for _, msg := range v.effects().Msgs {
+		if wire.Type(msg[0]) != wire.TypeDead {
+			continue
+		}
+		var d wire.Dead
+		if _, err := d.Decode(msg[1:]); err != nil {
+			t.Fatal(err)
+		}
+		sent = append(sent, d)
+	}
+	return sent
+}
+
+func TestEachRestartedMemberGetsItsFormerLeaveMessage(t *testing.T) {
+	seed := seedAfterLeaves()
+	for i := 1; i <= 4; i++ {
+		restarted := newViewer(i, 0)
+		for _, d := range seed.mergeListOf(t, restarted, false) {
+			restarted.handleDead(restarted.now, &d)
+		}
+		if got := restarted.Incarnation(); got != 2 {
+			t.Errorf("m%d has the incarnation %d after its join, want 2", i, got)
+		}
+	}
+}
+
+func TestMemberThatHasNotRestartedGetsNoLeaveMessage(t *testing.T) {
+	seed := seedAfterLeaves()
+	if sent := seed.mergeListOf(t, newViewer(1, 4), false); len(sent) > 0 {
+		t.Errorf("after a partition the seed sends %v, want no dead message", sent)
+	}
+	if sent := seed.mergeListOf(t, newViewer(4, 0), true); len(sent) > 0 {
+		t.Errorf("after a delta sync with one difference the seed sends %v, want no dead message", sent)
+	}
+	if sent := seed.mergeListOf(t, newViewer(20, 0), false); len(sent) > 0 {
+		t.Errorf("a new name gets %v, want no dead message", sent)
+	}
+}
+
+// A restarted member continues above the incarnation of its former process, even a forged one.
+func TestRestartedMemberRefutesAboveAForgedIncarnation(t *testing.T) {
+	seed := newViewer(0, 10)
+	seed.hear(memberNumber(1, uint32(seed.now.Unix()+maxJump), ""))
+	forged := seed.table.Named("m1").Incarnation()
+	seed.lose("m1", swim.Dead)
+	seed.now = seed.now.Add(seed.p.GossipToDead + time.Second)
+	seed.reap(seed.now)
+	seed.effects()
+
+	restarted := newViewer(1, 0)
+	restarted.now = seed.now
+	for _, d := range seed.mergeListOf(t, restarted, false) {
+		restarted.handleDead(restarted.now, &d)
+	}
+	for range 3 {
+		seed.hear(memberNumber(1, restarted.Incarnation(), ""))
+		m := seed.table.Named("m1")
+		if m.State() != swim.Alive || m.Incarnation() <= forged {
+			t.Fatalf("the seed lists m1 as %v at %d, want alive above %d", m.State(), m.Incarnation(), forged)
+		}
+		suspect := wire.Suspect{Incarnation: m.Incarnation(), Node: []byte("m1"), From: []byte("m2")}
+		seed.handleSuspect(seed.now, &suspect)
+		if m.State() != swim.Suspect {
+			t.Fatalf("the seed lists m1 as %v after a suspect message, want suspect", m.State())
+		}
+		restarted.handleSuspect(restarted.now, &suspect)
+	}
+}
+
+// Members that have just restarted are unverified, and a push/pull can still list their former
+// processes as left. More of them than the rate limit allows to ping must stay listed too.
+func TestUnverifiedMemberIsNotRemovedByAPushPullWithoutAPing(t *testing.T) {
+	const members = 2 * admit.MaxUnverifiedQuestions
+	s, now := loneCore(func(p *swim.Params) { p.ProbeInterval = 0 })
+	var states []wire.NodeState
+	for i := range members {
+		a := testkit.Alive(fmt.Sprint("restarted-", i), 1, byte(2+i))
+		s.handleAlive(now, a)
+		s.setUnverified(s.table.Find(a.Node), true)
+		states = append(states, wire.NodeState{Name: a.Node, Incarnation: 1, State: int(swim.Left)})
+	}
+	for range 100 { // a large cluster, in which few nodes ping at once
+		s.handleAlive(now, testkit.Alive(fmt.Sprint("other-", s.table.Len()), 1, 100))
+	}
+	now = pass(s, now, time.Minute)
+	s.Merge(now, Origin{}, states)
+	pinged := countSent(s, wire.TypeDead, "restarted-")
+	pass(s, now, 5*time.Second)
+	if removed := s.table.Count(swim.Left); pinged != admit.MaxUnverifiedQuestions || removed != pinged {
+		t.Errorf("%d members are pinged and %d removed, want %d of each", pinged, removed, admit.MaxUnverifiedQuestions)
+	}
+}
