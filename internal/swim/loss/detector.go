@@ -43,6 +43,7 @@ type subject struct {
 	held      bool      // back from the dead, but not in Members until its check ends
 	recovered bool      // another member has reported its recovery
 	attempts  int       // recovery checks so far
+	turn      time.Time // the latest time for the next recovery check
 	present   time.Time // when the member was last seen alive or suspect
 
 	shownAt       time.Time // when the member returned to Members after recovering, or zero
@@ -269,6 +270,8 @@ func (d *Detector) Reported(now time.Time, m *table.Member, r wire.LossReport) b
 		if s != nil && s.hidden {
 			s.recovered, s.due = true, now
 		}
+	case s != nil && s.hidden && s.check == nil && !s.recovered:
+		d.awaitTurn(now, s)
 	case s != nil && s.report.Percent > 0:
 		s.reportedAgain = true
 	case !d.reachesOthers(r.Node), !d.hasRoomFor(r.Node): // ignore r: m must stay listed

@@ -12,7 +12,8 @@
 // one link or of this node. A measurement is long, and only the few nodes whose probes have lost a
 // ping make one. Its result travels as a report in pings. A report may be forged or out of date, so
 // each node confirms it with a few pings of its own. The nodes that hide a member test its recovery
-// at random times, and the first that succeeds informs the others.
+// at random times, and the first that succeeds informs the others. If only a few hide it, each of
+// them tests more often.
 //
 // Borderline cases: a member that loses 40 to 50 % in both directions can be hidden up to three
 // times in half an hour. One that loses nearly everything may be declared dead and return once

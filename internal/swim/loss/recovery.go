@@ -39,6 +39,10 @@ const (
 	// because this node's own link to the member may be broken.
 	streamAttempts = 4
 
+	// A node checks for recovery out of turn when missedReports copies of the loss report in a row
+	// have failed to arrive.
+	missedReports = 5
+
 	// A check for recovery speeds up when the case is borderline: it has borderAcks acks, but has
 	// lost over a quarter of its pings. It then sends borderPings pings per recoveryUnit.
 	borderAcks  = 3
@@ -139,7 +143,16 @@ func (d *Detector) show(now time.Time, s *subject) []Action {
 // for its recovery.
 func (d *Detector) planAttempt(now time.Time, s *subject) {
 	s.check = nil
-	s.due = now.Add(d.attemptDelay())
+	s.turn = now.Add(d.attemptDelay())
+	d.awaitTurn(now, s)
+}
+
+// awaitTurn postpones the next check for recovery until this node's turn, as long as other nodes
+// repeat the loss report. Their probes carry the reports about all hidden members in rotation. If
+// the reports stop, few nodes hide the member, and this node must find the recovery itself.
+func (d *Detector) awaitTurn(now time.Time, s *subject) {
+	rotation := time.Duration(max(1, len(d.hidden()))) * d.interval()
+	s.due = now.Add(min(s.turn.Sub(now), missedReports*rotation))
 }
 
 // pingForRecovery sends the next ping that tests whether m has stopped losing packets.
@@ -181,9 +194,9 @@ func (d *Detector) correctReports(now time.Time, s *subject) (actions []Action) 
 	return actions
 }
 
-// attemptDelay returns the time until this node next checks whether a member has recovered. All
-// nodes together make about two checks per recoveryUnit. Each checks at least every five minutes,
-// because it may miss another node's announcement of the recovery.
+// attemptDelay returns the time until this node's next turn to check whether a member has
+// recovered. If all nodes hide the member, they make about two checks per recoveryUnit together.
+// Each has a turn at least every five minutes.
 func (d *Detector) attemptDelay() time.Duration {
 	return d.recoveryUnit()/4 + swim.RandomUpTo(d.rng, time.Duration(min(d.table.Live(), rememberedFor))*d.recoveryUnit())
 }

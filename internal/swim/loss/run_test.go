@@ -238,3 +238,43 @@ func TestConfirmationKeepsToAGoodPathWhileItsMemberIsListed(t *testing.T) {
 		t.Errorf("asks %q", via)
 	}
 }
+
+// A short loss ends before most nodes have confirmed it. The few that hide the member cannot count
+// on another node's announcement of the recovery.
+func TestLoneHiderFindsTheRecoveryAsSoonInALargeCluster(t *testing.T) {
+	for _, members := range []int{8, 200, 1000} {
+		n := newNode(members)
+		n.report("m01", 90)
+		n.run(time.Minute)
+		n.expectHidden(t, "m01")
+		n.answer = func(Action) bool { return true }
+		n.run(30 * time.Second)
+		if n.done[Show] != 1 {
+			t.Errorf("among %d members, m01 is still hidden 30 s after the repair", members)
+		}
+	}
+}
+
+// All nodes together check a hidden member about twice a second.
+func TestHiderChecksSeldomWhileOthersRepeatTheReport(t *testing.T) {
+	const members = 200
+	for _, names := range [][]string{{"m01"}, {"m01", "m02", "m03", "m04", "m05", "m06", "m08", "m09"}} {
+		n := newNode(members)
+		for _, name := range names {
+			n.report(name, 90)
+			n.run(15 * time.Second)
+		}
+		n.expectHidden(t, names...)
+		n.answer = func(Action) bool { return false }
+		clear(n.done)
+		const seconds = 50 * members
+		for i := range seconds {
+			n.report(names[i%len(names)], 90)
+			n.run(time.Second)
+		}
+		pings := n.done[Ping] + n.done[PingIndirectly] + n.done[PingOverStream]
+		if rate := float64(members*pings) / float64(seconds*len(names)); rate < 1.5 || rate > 2.5 {
+			t.Errorf("each of %d hidden members gets %.1f checks a second from all nodes, want about 2", len(names), rate)
+		}
+	}
+}
