@@ -24,13 +24,14 @@ import (
 const silentProbes = 10
 
 // checkContact reports whether this node has lost contact with the cluster, so that its member list
-// may be out of date. There are two signs. Nothing has arrived for as long as the others remember a
-// dead member. Or its probes keep failing, as in a small group that is cut off together. When
-// contact returns, it schedules a push/pull.
+// may be out of date. There are three signs. Nothing has arrived for as long as the others remember
+// a dead member. Or its probes keep failing, as in a small group that is cut off together. Or it
+// loses so many packets that the others hide it. When contact returns, it schedules a push/pull.
 func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
 	limit := max(c.p.GossipToDead, silentProbes*c.p.ProbeInterval)
 	silent := c.health.Silence(now) > limit
-	failing := c.health.ProbesKeepFailing(now) || c.health.FailingFor(now) > limit
+	lossy := c.loss.Own(now).Percent > 0
+	failing := c.health.ProbesKeepFailing(now) || c.health.FailingFor(now) > limit || lossy
 	// Lost contact leads to pinging all members, which would worsen an overload.
 	unanswered := failing && !c.health.Overloaded()
 	outOfTouch = (silent || unanswered) && c.p.ProbeInterval > 0

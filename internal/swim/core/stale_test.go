@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/swim/loss"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 // MayMerge takes a table of one entry for that of a new node, also from another cluster.
@@ -62,5 +64,21 @@ func TestLeaverStaysMarkedIfAMergeOvertakesTheAcks(t *testing.T) {
 				t.Errorf("among %d, entry %d is %v", size, i, e.Node.State)
 			}
 		}
+	}
+}
+
+// An occasional ack keeps the other signs away, but such a node misses updates all the same.
+func TestLossyNodeDoesNotPassOnMembersAsAlive(t *testing.T) {
+	s, now := crowdedCore(200, nil)
+	s.observeReception(now)
+	for _, name := range []string{"m1", "m2", "m3"} {
+		s.loss.Probed(now, now, s.table.Named(name), loss.NoAnswer)
+	}
+	if e := s.EntriesToSend(now, nil)[1]; e.Node.State != swim.Alive {
+		t.Errorf("without a loss report, %s is sent as %v, want alive", e.Node.Name, e.Node.State)
+	}
+	s.loss.Reported(now, s.self, wire.LossReport{Node: "me", By: "m4", Percent: 96})
+	if e := s.EntriesToSend(now, nil)[1]; e.Node.State != swim.Suspect || e.Incarnation != 0 {
+		t.Errorf("%s is sent as %v at %d, want suspect at 0", e.Node.Name, e.Node.State, e.Incarnation)
 	}
 }
