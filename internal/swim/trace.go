@@ -110,6 +110,8 @@ const (
 	TraceRejoined
 	// This node starts a delta sync with Node, because the checksums in probes keep differing.
 	TraceRepair
+	// The program has assigned N bytes of metadata to the local Node, more than members accept.
+	TraceMetaTooLarge
 )
 
 // Violation is an invariant of the core that does not hold.

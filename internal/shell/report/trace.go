@@ -2,6 +2,7 @@ package report
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strconv"
@@ -86,6 +87,8 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 		r.Meter.Report(meter.Withheld, 1)
 	case swim.TraceSpared:
 		r.Log.Write(logs.Spared, e.Node)
+	case swim.TraceMetaTooLarge:
+		r.Log.Write(logs.MetaTooLarge, fmt.Errorf("%d bytes, at most %d", e.N, swim.MaxMeta))
 	case swim.TraceRepair:
 		r.Meter.Report(meter.SyncRepairs, 1)
 	case swim.TraceHeld:
