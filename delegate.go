@@ -325,6 +325,8 @@ func (n *NodeState) DeadOrLeft() bool { return n.State == StateDead || n.State =
 // them, or give the channel room for the events that they can cause: at least one, for the
 // join of this node, which Create waits for. If nobody receives for ten seconds, the log
 // says so. Sending to a nil channel waits for ever.
+//
+// A send can outlast Shutdown, so do not close the channel if its reader has stopped.
 type ChannelEventDelegate struct {
 	Ch chan<- NodeEvent
 }
