@@ -227,7 +227,8 @@ func (w *world) checkAge(changed *write, r *replica) {
 	if !isOld || !w.ignoresOld() {
 		return
 	}
-	if r.hadSeed || (r.ready == never && w.canJoin(r)) {
+	isJoining := r.ready == never && r.stopping == never // after Leave, Join fails
+	if r.hadSeed || (isJoining && w.canJoin(r)) {
 		w.violate(noOldEvent, "%v has started at %v, and gets the event of %v at %v", r, r.started, changed.knownBy[0], changed.at)
 	}
 }
