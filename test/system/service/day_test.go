@@ -7,6 +7,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/sim/scenario"
@@ -109,13 +111,19 @@ func upTo(rng *rand.Rand, d time.Duration) time.Duration {
 // and every eighth have missed changes.
 //
 // Every fourth day cuts a group off, if it has five members or more. The days 1 to 40, which CI
-// runs, include a size just above each of 10, 32, 64, 100 and 128.
-func randomDay(seed uint64) *scenario.Case {
+// runs, include a size just above each of 10, 32, 64, 100 and 128. Only later days have durations
+// near the protocol's limits, because the planted faults rely on those of CI.
+//
+// Unless sizes is zero, the size comes from that range.
+func randomDay(seed uint64, sizes sizeRange) *scenario.Case {
 	rng := simnet.NewRand(seed, 9<<60)
 	day := &scenario.Case{Seed: seed, Clusters: 1, Ends: oneOf[time.Duration](rng, 3, 5, 8) * time.Minute, Settings: map[string]string{}}
 	day.Nodes = 2 + rng.IntN(oneOf(rng, 3, 5, 7, 7, 7, 7, 11, 31))
 	if seed%8 == 0 {
 		day.Nodes = sizeInTurn(rng, seed/8-1)
+	}
+	if sizes != (sizeRange{}) {
+		day.Nodes = sizes.least + rng.IntN(sizes.most-sizes.least+1)
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		if name == "old" { // see addCalls
@@ -141,15 +149,33 @@ func randomDay(seed uint64) *scenario.Case {
 	}
 	missRng := simnet.NewRand(seed, 10<<60)
 	switch {
-	case seed%8 == 0:
+	case seed%8 == 0 || day.Nodes > smallDay:
 		addMisses(missRng, day, 0)
 	case seed%3 == 0 && day.Nodes > 2: // a small cluster is rarely healthy during its other events
 		calm := day.Ends + time.Minute
 		day.Ends = calm + 6*time.Minute
 		addMisses(missRng, day, calm)
 	}
+	if seed > ciDays {
+		approachLimits(simnet.NewRand(seed, 11<<60), day)
+	}
 	slices.SortStableFunc(day.Faults, func(a, b scenario.Fault) int { return cmp.Compare(a.At, b.At) })
 	return day
+}
+
+// sizeRange is the value of the flag -sizes.
+type sizeRange struct{ least, most int }
+
+func (r *sizeRange) String() string { return fmt.Sprintf("%d-%d", r.least, r.most) }
+
+func (r *sizeRange) Set(text string) error {
+	least, most, _ := strings.Cut(text, "-")
+	r.least, _ = strconv.Atoi(least) // 0 after an error
+	r.most, _ = strconv.Atoi(most)
+	if r.least < 2 || r.most < r.least || r.most > largestDay {
+		return fmt.Errorf("want a range within 2-%d, such as 100-200", largestDay)
+	}
+	return nil
 }
 
 // sizeInTurn returns a size just above each threshold, then any large size, and then the same

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"slices"
 	"testing"
@@ -112,9 +111,8 @@ func (w *world) awaitsPushPull(d delivery) bool {
 			return false
 		}
 	}
-	// Each doubling beyond 32 members adds an interval. A new member's first round has no events.
-	doublings := math.Ceil(math.Log2(float64(len(w.byName)) / 32))
-	pause := time.Duration(1+max(0, doublings)) * d.to.conf.PushPullInterval
+	// A new member's first round has no events.
+	pause := pushPullInterval(d.to.conf.PushPullInterval, len(w.byName))
 	return d.spread && pause > deliveryTime && w.now()-d.at < pause+d.to.conf.PushPullInterval
 }
 

@@ -1,0 +1,67 @@
+package service
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/sim/scenario"
+	"github.com/swimguard/memberlist/internal/swim"
+)
+
+// The members' timers expire at slightly different times, so they disagree for a few seconds around
+// each time limit of the protocol. Evenly drawn durations seldom end in those seconds.
+
+// approachLimits gives a third of the day's events a duration near one of the protocol's limits. A
+// restart may also get an outage of another host, which then learns of the stop late.
+func approachLimits(rng *rand.Rand, day *scenario.Case) {
+	limits := limitsOf(day)
+	var outages []scenario.Fault
+	for i := range day.Faults {
+		f := &day.Faults[i]
+		if f.Lasts == 0 || f.Verb == "outage" || rng.IntN(3) > 0 {
+			continue
+		}
+		spread := oneOf(rng, time.Second, 5*time.Second)
+		f.Lasts = oneOf(rng, limits...) - spread/4 + upTo(rng, spread)
+		if f.Verb == "miss" {
+			f.Lasts = min(f.Lasts, time.Minute) // the page promises nothing for a longer one
+		}
+		isRestart := f.Verb == "scale" || f.Verb == "kill"
+		if isRestart && rng.IntN(3) > 0 {
+			late := []int{rng.IntN(day.Nodes)}
+			outages = append(outages, scenario.Fault{At: f.At, Verb: "partition", Nodes: late, Lasts: spread + upTo(rng, spread)})
+		}
+	}
+	day.Faults = append(day.Faults, outages...)
+}
+
+// limitsOf returns the time limits of the protocol with the day's settings.
+func limitsOf(day *scenario.Case) []time.Duration {
+	w := &world{day: day}
+	conf := w.profile()
+	p := swim.LAN()
+	p.ProbeInterval = conf.ProbeInterval
+	p.SuspicionMult = conf.SuspicionMult
+	p.SuspicionMaxMult = conf.SuspicionMaxTimeoutMult
+	_, shortestSuspicion, longestSuspicion := p.SuspicionTimes(day.Nodes)
+	reaping := conf.GossipToTheDeadTime
+	limits := []time.Duration{
+		reaping, reaping, reaping, // the most rules depend on it
+		shortestSuspicion, longestSuspicion, shortestSuspicion + reaping,
+		p.FlapHold, w.lease(), pushPullInterval(conf.PushPullInterval, day.Nodes),
+	}
+	if day.Nodes <= smallDay { // saves CPU time
+		const tombstoneTime = 10 * time.Minute
+		limits = append(limits, reaping+tombstoneTime)
+	}
+	return limits
+}
+
+// pushPullInterval adds one interval for each doubling beyond 32 members.
+func pushPullInterval(configured time.Duration, members int) time.Duration {
+	interval := configured
+	for size := swim.FewMembers; size < members; size *= 2 {
+		interval += configured
+	}
+	return interval
+}
