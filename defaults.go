@@ -222,7 +222,7 @@ func (c *Config) coreParams() swim.Params {
 		HealInterval: min(unlessOff(c.HealInterval, defaultHealInterval), longestHeal),
 		HealFor:      positive(c.HealTimeout, defaultHealTimeout),
 	}
-	_, params.AlwaysCompare = c.Delegate.(StateDigester)
+	_, params.AlwaysDeltaSync = c.Delegate.(StateDigester)
 	if params.GossipNodes == 0 {
 		params.GossipInterval = 0 // otherwise the gossip timer would fire with nothing to do
 	}

@@ -60,7 +60,7 @@ var settings = map[string]func(p *swim.Params, v string) error{
 	"usermessages": func(p *swim.Params, v string) error { return parseInto(&p.UserGossip, v, strconv.ParseBool) },
 	"keeplossy":    func(p *swim.Params, v string) error { return parseInto(&p.KeepLossy, v, strconv.ParseBool) },
 	"confirm":      func(p *swim.Params, v string) error { return parseInto(&p.ConfirmNewcomers, v, strconv.ParseBool) },
-	"compare":      func(p *swim.Params, v string) error { return parseInto(&p.AlwaysCompare, v, strconv.ParseBool) },
+	"compare":      func(p *swim.Params, v string) error { return parseInto(&p.AlwaysDeltaSync, v, strconv.ParseBool) },
 	// The value of "zones" is only validated here. Case.zone uses it.
 	"zones": func(_ *swim.Params, v string) error { return parseInto(new(int), v, strconv.Atoi) },
 	// "off" disables mechanisms of the protocol, as in off=damping,last-look.

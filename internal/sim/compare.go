@@ -17,7 +17,7 @@ type deltaSync struct {
 	step               swim.SyncStep // the message in flight; its entries are in stream.states
 }
 
-const ruleComparison = "comparison"
+const ruleDeltaSync = "comparison"
 
 // setStep stores step as the message in flight, and returns its length in bytes.
 func (s *stream) setStep(step swim.SyncStep) int {
@@ -50,7 +50,7 @@ func (c *Cluster) syncStepArrived(n *Node, id uint64, s *stream) {
 	}
 	out, err := n.Core.Reconciler().Respond(side, &in.Sync, in.Cluster)
 	if err != nil {
-		c.fail(n, ruleComparison, err)
+		c.fail(n, ruleDeltaSync, err)
 	}
 	n.Core.MarkStale(c.now(n), out.Entries)
 	if in.Sync.Kind == wire.SyncGive || in.Sync.Kind == wire.SyncLast {

@@ -57,7 +57,7 @@ type Params struct {
 
 	PushPullInterval time.Duration // 0: no periodic push/pull
 	PushPullNodes    int           // members in each round; 0 means 1
-	AlwaysCompare    bool          // use delta sync even for a small member list
+	AlwaysDeltaSync  bool          // use delta sync even for a small member list
 	StateRepairs     bool          // exchanging the user state recovers broadcasts that were missed
 
 	FlapHold     time.Duration // how long a flapping member is hidden the first time; 0: never

@@ -240,7 +240,7 @@ func (c *Core) Expire(now time.Time) {
 	c.checkPause(now)
 	c.AnnounceFlag(now, swim.FlagSeal2, c.p.Seal2)
 	c.AnnounceWrittenMeta(now)
-	c.endLoadIfOver(now)
+	c.endChurnIfOver(now)
 	for it := c.timers.Pop(now); it != nil; it = c.timers.Pop(now) {
 		it.Value.onTimer(c, now)
 	}
@@ -259,7 +259,7 @@ type round uint8
 const (
 	roundProbe round = iota
 	roundGossip
-	roundLoad
+	roundChurn
 	roundForward
 	roundPushPull
 	roundReap
@@ -276,8 +276,8 @@ func (r round) onTimer(c *Core, now time.Time) {
 		c.probeRound(now, c.rounds[r].At())
 	case roundGossip:
 		c.gossipRound(now)
-	case roundLoad:
-		c.loadRound(now)
+	case roundChurn:
+		c.churnRound(now)
 	case roundForward:
 		c.forwardRound(now)
 	case roundPushPull:

@@ -11,7 +11,7 @@ import (
 // A push/pull can raise the incarnation without bringing the record. The old metadata must not travel
 // with that incarnation, because the members would then ignore the true record.
 func TestAHurriedUpdateKeepsItsIncarnation(t *testing.T) {
-	b := newLoadBench(t, 40, 0, nil)
+	b := newChurnBench(t, 40, 0, nil)
 	update := b.update(1, 8)
 	b.suspectByMerge(b.now, b.table.Named("m1"), 3)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
@@ -31,7 +31,7 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 		"a call-out or a new process": {1 + swim.PreemptiveRefuteStep, swim.VersionsLen + 1, false},
 		"a new process of v0.7.0":     {2, swim.VersionsLen, false},
 	} {
-		b := newLoadBench(t, 8, 0, nil)
+		b := newChurnBench(t, 8, 0, nil)
 		m := b.table.Named("m1")
 		b.startCrashCheck(b.now, m, true)
 		a := b.record(1, tt.incarnation, 8)
@@ -47,7 +47,7 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 // must ask.
 func TestNodeWithoutABrokenWireAsksForTheVerdict(t *testing.T) {
 	for _, broken := range []bool{false, true} {
-		b := newLoadBench(t, 8, 0, nil)
+		b := newChurnBench(t, 8, 0, nil)
 		m := b.table.Named("m1")
 		b.startCrashCheck(b.now, m, broken)
 		b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})

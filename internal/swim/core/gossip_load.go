@@ -23,22 +23,22 @@ import (
 // countChange counts a join, a return or a metadata change of a member. If such changes are too
 // frequent, it switches gossip to the rules for heavy churn.
 func (c *Core) countChange(now time.Time) {
-	c.endLoadIfOver(now)
+	c.endChurnIfOver(now)
 	if !c.pacer.Changed(now) {
 		return
 	}
 	c.wakeGossip(now)
 	for _, e := range c.gossip.Divide() {
-		c.gossip.GiveHeadStart(e, c.headStartUnderLoad(now, e.Value.Class))
+		c.gossip.GiveHeadStart(e, c.churnHeadStart(now, e.Value.Class))
 	}
 }
 
-// endLoadIfOver returns to the ordinary gossip rules if the heavy churn has ended.
-func (c *Core) endLoadIfOver(now time.Time) {
-	if !c.pacer.LoadEnds(now) {
+// endChurnIfOver returns to the ordinary gossip rules if the heavy churn has ended.
+func (c *Core) endChurnIfOver(now time.Time) {
+	if !c.pacer.ChurnEnds(now) {
 		return
 	}
-	c.timers.Remove(&c.rounds[roundLoad])
+	c.timers.Remove(&c.rounds[roundChurn])
 	c.gossip.Unite()
 	if c.gossip.Len() > 0 {
 		c.wakeGossip(now)
@@ -54,9 +54,9 @@ func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 	return max(0, c.pacer.TransmitLimit()-c.pacer.CutLimit())
 }
 
-// headStartUnderLoad returns how many transmissions a new update skips during heavy churn. If it skips any,
-// headStartUnderLoad requests extra push/pulls to make up for them.
-func (c *Core) headStartUnderLoad(now time.Time, class table.Class) (headStart int) {
+// churnHeadStart returns how many transmissions a new update skips during heavy churn. If it skips
+// any, churnHeadStart requests extra push/pulls to make up for them.
+func (c *Core) churnHeadStart(now time.Time, class table.Class) (headStart int) {
 	headStart = c.cutHeadStart(now, class)
 	switch {
 	case headStart == 0:
@@ -84,19 +84,19 @@ func (c *Core) missesAreRepaired(now time.Time) bool {
 	return c.pacer.Repaired()
 }
 
-// loadRound gossips the queued updates to a few members during heavy churn.
-func (c *Core) loadRound(now time.Time) {
+// churnRound gossips the queued updates to a few members during heavy churn.
+func (c *Core) churnRound(now time.Time) {
 	if c.gossip.Len() == 0 {
 		return
 	}
 	c.trace(swim.TraceEvent{Kind: swim.TraceGossip})
 	limit := c.pacer.TransmitLimit()
-	targets := c.gossipTargets(now, c.pacer.LoadFull())
+	targets := c.gossipTargets(now, c.pacer.ChurnPacketFull())
 	if len(targets) == 0 {
 		if len(c.busy) == 0 && (c.unverified == 0 || c.leaving) {
 			c.dropGossip()
 		} else {
-			c.timers.Set(now, &c.rounds[roundLoad], now.Add(c.p.GossipInterval/busyRetries))
+			c.timers.Set(now, &c.rounds[roundChurn], now.Add(c.p.GossipInterval/busyRetries))
 		}
 		return
 	}
@@ -109,7 +109,7 @@ func (c *Core) loadRound(now time.Time) {
 			break
 		}
 		first := gossip.FirstClass(c.rng)
-		if p := c.loadTarget(now, first, limit); p != nil {
+		if p := c.churnTarget(now, first, limit); p != nil {
 			m = p
 		}
 		c.fx.Begin(&m.Record().Node).Gossip = true
@@ -117,18 +117,18 @@ func (c *Core) loadRound(now time.Time) {
 		bytes += used
 		c.pacer.Filled(full)
 	}
-	c.pacer.SentUnderLoad(now, bytes)
+	c.pacer.SentInChurn(now, bytes)
 	if c.gossip.Len() > 0 {
 		c.wakeGossip(now)
 	}
 }
 
-// loadTarget returns the fixed target of the next gossip packet during heavy churn, or nil for a
+// churnTarget returns the fixed target of the next gossip packet during heavy churn, or nil for a
 // random member. first is the class of updates that the packet begins with. Unlike patternTarget,
 // it has no special case for transmission 3 (zones.go), because joins and metadata changes are then
 // never piggybacked on pings.
-func (c *Core) loadTarget(now time.Time, first table.Class, limit int) *member {
-	sent, ok := c.pacer.LoadStep()
+func (c *Core) churnTarget(now time.Time, first table.Class, limit int) *member {
+	sent, ok := c.pacer.ChurnStep()
 	if !ok {
 		class := c.leadingClass(first)
 		sent = max(0, c.gossip.Of(class).LeastSent()-c.cutHeadStart(now, class))
@@ -269,7 +269,7 @@ func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) 
 // skipped: a suspect or dead message may have raised the stored incarnation without bringing the
 // matching record.
 func (c *Core) handleRequest(now time.Time, r *wire.Request) {
-	if !c.pacer.Loaded() {
+	if !c.pacer.InHighChurn() {
 		return
 	}
 	to, at, about := c.gossip.Offers().Take(r.Number)

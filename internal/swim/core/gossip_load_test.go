@@ -11,8 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// loadBench is one core among members that change when the test says so.
-type loadBench struct {
+// churnBench is one core among members that change when the test says so.
+type churnBench struct {
 	*Core
 	t       *testing.T
 	now     time.Time
@@ -32,8 +32,8 @@ type sentOffer struct {
 	number uint32
 }
 
-func newLoadBench(t *testing.T, members, old int, change func(*swim.Params)) *loadBench {
-	b := &loadBench{t: t, members: members, old: old}
+func newChurnBench(t *testing.T, members, old int, change func(*swim.Params)) *churnBench {
+	b := &churnBench{t: t, members: members, old: old}
 	b.Core, b.now = loneCore(func(p *swim.Params) {
 		p.ProbeInterval = 24 * time.Hour
 		if change != nil {
@@ -48,7 +48,7 @@ func newLoadBench(t *testing.T, members, old int, change func(*swim.Params)) *lo
 	return b
 }
 
-func (b *loadBench) record(i int, incarnation uint32, meta int) *wire.Alive {
+func (b *churnBench) record(i int, incarnation uint32, meta int) *wire.Alive {
 	a := &wire.Alive{
 		Incarnation: incarnation, Node: fmt.Append(nil, "m", i), Addr: []byte{10, 1, byte(i >> 8), byte(i)}, Port: 7946,
 		Meta: fmt.Appendf(nil, "%0*d", meta, incarnation), Vsn: []byte{1, 5, 2, 0, 0, 0, swim.FlagWires | swim.FlagShort},
@@ -60,18 +60,18 @@ func (b *loadBench) record(i int, incarnation uint32, meta int) *wire.Alive {
 }
 
 // update changes the metadata of member i, and returns the key of that update in sent.
-func (b *loadBench) update(i, meta int) string {
+func (b *churnBench) update(i, meta int) string {
 	incarnation := b.Member(fmt.Sprint("m", i)).Incarnation + 1
 	b.handleAlive(b.now, b.record(i, incarnation, meta))
 	return fmt.Sprintf("alive m%d %d", i, incarnation)
 }
 
-func (b *loadBench) count() {
+func (b *churnBench) count() {
 	b.packets, b.bytes, b.userRounds, b.sent, b.short = 0, 0, 0, map[string]int{}, map[string]int{}
 	b.offered = nil
 }
 
-func (b *loadBench) pass(d time.Duration) {
+func (b *churnBench) pass(d time.Duration) {
 	b.now = observe(b.Core, b.now, d, func(fx *swim.Effects) {
 		if len(fx.Datagrams) > 0 && fx.Datagrams[0].Room > 0 {
 			b.userRounds++
@@ -84,7 +84,7 @@ func (b *loadBench) pass(d time.Duration) {
 	})
 }
 
-func (b *loadBench) countPacket(to string, msgs [][]byte) {
+func (b *churnBench) countPacket(to string, msgs [][]byte) {
 	size := 0
 	for _, msg := range msgs {
 		size += wire.CompoundPartLen + len(msg)
@@ -113,7 +113,7 @@ func (b *loadBench) countPacket(to string, msgs [][]byte) {
 }
 
 // flow lets the second half of the members change in turn, rate times a second.
-func (b *loadBench) flow(rate, meta int, lasts time.Duration) {
+func (b *churnBench) flow(rate, meta int, lasts time.Duration) {
 	for range int(lasts.Seconds() * float64(rate)) {
 		b.turn = (b.turn + 1) % (b.members / 2)
 		b.update(b.members/2+b.turn, meta)
@@ -127,7 +127,7 @@ func (b *loadBench) flow(rate, meta int, lasts time.Duration) {
 	}
 }
 
-func (b *loadBench) accuse(i int) {
+func (b *churnBench) accuse(i int) {
 	name := fmt.Sprint("m", i)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: b.Member(name).Incarnation, Node: []byte(name), From: []byte("m0")})
 }
@@ -148,7 +148,7 @@ func TestLoadKeepsToBytesAndPackets(t *testing.T) {
 		{"1,000 members and constant accusations", 999, 100, true, 120, budget},
 		{"500 members", 499, 100, false, 45, budget},
 	} {
-		b := newLoadBench(t, tt.members, 0, nil)
+		b := newChurnBench(t, tt.members, 0, nil)
 		minute := func() {
 			for i := range 6000 {
 				b.flow(tt.rate, 8, 10*time.Millisecond)
@@ -173,15 +173,15 @@ func TestLoadTakesSteadyChanges(t *testing.T) {
 		members, rate int
 		want          bool
 	}{{1100, 2, false}, {1100, 10, true}, {999, 2, false}, {999, 10, true}, {64, 2, false}, {64, 10, true}, {30, 100, false}} {
-		b := newLoadBench(t, tt.members, 0, nil)
+		b := newChurnBench(t, tt.members, 0, nil)
 		b.flow(tt.rate, 8, 30*time.Second)
-		if b.pacer.Loaded() != tt.want {
+		if b.pacer.InHighChurn() != tt.want {
 			t.Errorf("%+v: the core is under load when it should not be, or the reverse", tt)
 		}
 		b.pass(time.Minute)
 		b.accuse(1)
-		if b.pacer.Loaded() || b.Queued() != 1 {
-			t.Errorf("%+v: a minute later %d updates wait, and load is %v", tt, b.Queued(), b.pacer.Loaded())
+		if b.pacer.InHighChurn() || b.Queued() != 1 {
+			t.Errorf("%+v: a minute later %d updates wait, and load is %v", tt, b.Queued(), b.pacer.InHighChurn())
 		}
 	}
 }
@@ -200,7 +200,7 @@ func TestOnlyRepairedJoinsAndUpdatesAreCutShort(t *testing.T) {
 		{"RetransmitMult 8", 0, func(p *swim.Params) { p.RetransmitMult = 8 }, 12},
 		{"RetransmitMult 1", 0, func(p *swim.Params) { p.RetransmitMult = 1 }, 5},
 	} {
-		b := newLoadBench(t, 1100, tt.old, tt.change)
+		b := newChurnBench(t, 1100, tt.old, tt.change)
 		b.flow(10, 8, 5*time.Second)
 		for _, name := range []string{"m12", "m13", "m14"} {
 			b.table.SetIncarnation(b.table.Named(name), 5)
@@ -235,7 +235,7 @@ func TestOnlyRepairedJoinsAndUpdatesAreCutShort(t *testing.T) {
 
 func TestUpdateThatIsCutShortBringsAPushPull(t *testing.T) {
 	for old, want := range map[int]bool{0: true, 300: false} {
-		b := newLoadBench(t, 1100, old, nil)
+		b := newChurnBench(t, 1100, old, nil)
 		b.timers.Set(b.now, &b.rounds[roundPushPull], b.now.Add(time.Hour))
 		b.flow(10, 8, 15*time.Second)
 		if b.LastDial() > 0 != want {
@@ -245,7 +245,7 @@ func TestUpdateThatIsCutShortBringsAPushPull(t *testing.T) {
 }
 
 func TestShortRecordsGoOnlyToMembersThatReadThem(t *testing.T) {
-	b := newLoadBench(t, 1100, 300, nil)
+	b := newChurnBench(t, 1100, 300, nil)
 	b.flow(1, 8, 10*time.Second)
 	if len(b.short) > 0 {
 		t.Errorf("short records without load: %v", b.short)
@@ -262,7 +262,7 @@ func TestShortRecordsGoOnlyToMembersThatReadThem(t *testing.T) {
 }
 
 func TestNoClassStarvesUnderLoad(t *testing.T) {
-	b := newLoadBench(t, 1100, 0, nil)
+	b := newChurnBench(t, 1100, 0, nil)
 	b.flow(500, 100, 10*time.Second)
 	b.count()
 	b.accuse(1)
@@ -293,7 +293,7 @@ func TestNoClassStarvesUnderLoad(t *testing.T) {
 }
 
 func TestLongQueuesLoseWhatWasSentThreeTimes(t *testing.T) {
-	b := newLoadBench(t, 3000, 0, nil)
+	b := newChurnBench(t, 3000, 0, nil)
 	b.flow(100, 8, time.Second)
 	b.pass(time.Second)
 	b.count()
@@ -320,7 +320,7 @@ func TestLongQueuesLoseWhatWasSentThreeTimes(t *testing.T) {
 }
 
 func TestLoadLeavesTheDelegateItsPace(t *testing.T) {
-	b := newLoadBench(t, 1100, 0, func(p *swim.Params) { p.UserGossip = true })
+	b := newChurnBench(t, 1100, 0, func(p *swim.Params) { p.UserGossip = true })
 	b.flow(100, 8, time.Second)
 	b.count()
 	b.flow(100, 8, 10*time.Second)
@@ -330,7 +330,7 @@ func TestLoadLeavesTheDelegateItsPace(t *testing.T) {
 }
 
 func TestPingsCarryAllUpdatesWhenGossipIsSwitchedOffUnderLoad(t *testing.T) {
-	b := newLoadBench(t, 1100, 0, nil)
+	b := newChurnBench(t, 1100, 0, nil)
 	b.flow(100, 8, time.Second)
 	update, p := b.update(1, 8), b.p
 	p.GossipInterval = 0

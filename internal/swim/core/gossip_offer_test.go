@@ -11,7 +11,7 @@ import (
 )
 
 // receive gives the core a message, and returns what it sends at once.
-func (b *loadBench) receive(msg []byte) (fx swim.Effects) {
+func (b *churnBench) receive(msg []byte) (fx swim.Effects) {
 	var m swim.Message
 	if err := m.Decode(wire.Type(msg[0]), msg[1:]); err != nil {
 		b.t.Fatal(err)
@@ -35,7 +35,7 @@ func TestWhichRecordsAreOffered(t *testing.T) {
 		{"with a key or an unknown tail", 1100, 20, swim.MaxMeta, "x", false},
 		{"in a smaller cluster", 200, 20, swim.MaxMeta, "", true},
 	} {
-		b := newLoadBench(t, tt.members, tt.members/4, nil)
+		b := newChurnBench(t, tt.members, tt.members/4, nil)
 		for i := range 20 * tt.rate {
 			a := b.record(tt.members/2+i%100, uint32(2+i), tt.meta)
 			a.Vsn = append(a.Vsn, tt.tail...)
@@ -54,7 +54,7 @@ func TestWhichRecordsAreOffered(t *testing.T) {
 }
 
 func TestOnlyAnOfferIsAnsweredAndOnlyOnce(t *testing.T) {
-	b := newLoadBench(t, 1100, 0, nil)
+	b := newChurnBench(t, 1100, 0, nil)
 	b.flow(20, swim.MaxMeta, 5*time.Second)
 	b.pass(time.Second)
 	b.count()
@@ -88,7 +88,7 @@ func TestOnlyAnOfferIsAnsweredAndOnlyOnce(t *testing.T) {
 }
 
 func TestOffersCauseRequestsForUpdatesAtMembersOnly(t *testing.T) {
-	b := newLoadBench(t, 10, 1, func(p *swim.Params) { p.Off = 0 })
+	b := newChurnBench(t, 10, 1, func(p *swim.Params) { p.Off = 0 })
 	b.markGone(b.now, b.table.Named("m3"), swim.Dead)
 	b.now = b.now.Add(2 * verifiedAfter * b.p.ProbeInterval)
 	b.handleAlive(b.now, b.record(10, 1, 8))
@@ -115,8 +115,8 @@ func TestOffersCauseRequestsForUpdatesAtMembersOnly(t *testing.T) {
 }
 
 // offeringBench returns a core under load that has just sent offers.
-func offeringBench(t *testing.T) *loadBench {
-	b := newLoadBench(t, 200, 0, func(p *swim.Params) { p.Off = 0 })
+func offeringBench(t *testing.T) *churnBench {
+	b := newChurnBench(t, 200, 0, func(p *swim.Params) { p.Off = 0 })
 	b.flow(100, swim.MaxMeta, 20*time.Second)
 	return b
 }
@@ -156,7 +156,7 @@ func TestRequestsRunUpASmallDebt(t *testing.T) {
 
 // The request goes back to where the offer came from, like an ack.
 func TestAnUnheardMemberCanOfferFromItsOwnAddress(t *testing.T) {
-	b := newLoadBench(t, 10, 0, func(p *swim.Params) { p.Off = 0 })
+	b := newChurnBench(t, 10, 0, func(p *swim.Params) { p.Off = 0 })
 	b.now = b.now.Add(2 * verifiedAfter * b.p.ProbeInterval)
 	b.handleAlive(b.now, b.record(10, 1, 8))
 	m := swim.Message{Type: wire.TypeShortAlive, From: b.table.Named("m10").Endpoint()}

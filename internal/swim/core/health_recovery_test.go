@@ -139,7 +139,7 @@ func TestLeaveIsBelievedInAProcessThatKeepsPausing(t *testing.T) {
 }
 
 func TestRefusedLookEndsInAProcessThatKeepsPausing(t *testing.T) {
-	b := newLoadBench(t, 20, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
+	b := newChurnBench(t, 20, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
 	sp := declareDead(b.Core, b.now)
 	b.pass(sp.finalProbe.streamAfter(b.Core))
 	b.Refused(b.now, sp.finalProbe.stream)
@@ -149,7 +149,7 @@ func TestRefusedLookEndsInAProcessThatKeepsPausing(t *testing.T) {
 }
 
 func TestAlarmBeginsAnewAfterAPause(t *testing.T) {
-	b := newLoadBench(t, 8, 0, nil)
+	b := newChurnBench(t, 8, 0, nil)
 	m := b.table.Named("m1")
 	b.startCrashCheck(b.now, m, true)
 	a := b.crashChecks.about(m)
@@ -172,7 +172,7 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 	for _, late := range []time.Duration{0, 200 * time.Millisecond} {
 		onTime := late == 0
 
-		b := newLoadBench(t, 8, 0, nil)
+		b := newChurnBench(t, 8, 0, nil)
 		b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
 		sp := detailsOf(b.table.Named("m1")).suspicion
 		b.requestDeadMsg(sp.requestDeadAt.Add(late), b.table.Named("m1"))
@@ -200,7 +200,7 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 
 // A proxy may have closed the wire, and whatever has paused this process may have paused the member too.
 func TestSilenceProvesNoCrashAfterAPause(t *testing.T) {
-	b := newLoadBench(t, 8, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
+	b := newChurnBench(t, 8, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
 	m := b.table.Named("m1")
 	b.startCrashCheck(b.now, m, true)
 	b.crashChecks.about(m).becomeWitness(b.Core, b.now)
@@ -256,7 +256,7 @@ func TestVerdictOfAWitnessCountsAsItsAccusation(t *testing.T) {
 }
 
 func TestVerdictHurriesTheStreamOfALookInProgress(t *testing.T) {
-	b := newLoadBench(t, 20, 0, nil)
+	b := newChurnBench(t, 20, 0, nil)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
 	b.startFinalProbe(b.now, b.table.Named("m0"))
 	l := declareDead(b.Core, b.now).finalProbe

@@ -43,10 +43,10 @@ func (c *Core) countDeath(now time.Time, name string, crashed bool) {
 	}
 }
 
-// hideIfUnproven decides whether to keep a joining or returning member out of users' events and
+// hideIfNeeded decides whether to keep a joining or returning member out of users' events and
 // lists. It hides a member that keeps failing, loses packets, or must answer a ping first. Call it
 // before telling users about m.
-func (c *Core) hideIfUnproven(now time.Time, m *member) {
+func (c *Core) hideIfNeeded(now time.Time, m *member) {
 	if m == c.self {
 		return
 	}

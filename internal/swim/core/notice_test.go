@@ -16,7 +16,7 @@ func TestDeathAmongManyEndsAHold(t *testing.T) {
 	for range 3 {
 		s.countDeath(now, "b", false)
 	}
-	s.hideIfUnproven(now, b)
+	s.hideIfNeeded(now, b)
 	f := s.damping.Of("b")
 	if !f.Timer.Scheduled() {
 		t.Fatal("b is not held down")
@@ -57,7 +57,7 @@ func TestDampingCanBeSwitchedOff(t *testing.T) {
 		for range 3 {
 			s.countDeath(now, name, false)
 		}
-		s.hideIfUnproven(now, s.table.Insert(&swim.Record{Node: swim.Node{Name: name}}, 1, now))
+		s.hideIfNeeded(now, s.table.Insert(&swim.Record{Node: swim.Node{Name: name}}, 1, now))
 		if s.damping.HeldUntil(name).IsZero() {
 			t.Fatalf("%s is not held down", name)
 		}

@@ -69,9 +69,9 @@ type idleConn struct {
 // connection leads to.
 func (w *idleConn) current() bool { return !w.member.Gone() && w.member.Addr() == w.at }
 
-// unproven reports whether the connection came from another host than the member's, so that anybody
-// may have opened it in the member's name.
-func (w *idleConn) unproven() bool { return w.accepted && w.path == swim.PathOtherHost }
+// fromOtherHost reports whether the connection came from another host than the member's, so that
+// anybody may have opened it in the member's name.
+func (w *idleConn) fromOtherHost() bool { return w.accepted && w.path == swim.PathOtherHost }
 
 // idleConns holds the idle connections of this node.
 type idleConns struct {
@@ -218,7 +218,7 @@ func (c *Core) AcceptIdleConn(now time.Time, from swim.Opener, req *wire.Ping) (
 		full := c.wires.accepted() == maxAccepted
 		c.wires.close(c.fx, func(old *idleConn) bool {
 			replaced := old.accepted && old.member == m
-			makesRoom := full && old.unproven()
+			makesRoom := full && old.fromOtherHost()
 			return replaced || makesRoom
 		})
 		c.verifyBySource(now, backport.New(m.Endpoint()), req.SourceNode)
@@ -261,7 +261,7 @@ func (c *Core) IdleConnEnded(now time.Time, id swim.DialID, how swim.ConnEnding)
 	if how == swim.ConnLapsed || !established || !w.current() {
 		return
 	}
-	if w.unproven() && !c.lacksConnFrom(now, w.member) {
+	if w.fromOtherHost() && !c.lacksConnFrom(now, w.member) {
 		return // somebody else probably opened the connection in the member's name
 	}
 	c.recordBrokenConn(now, w.member)
@@ -270,7 +270,7 @@ func (c *Core) IdleConnEnded(now time.Time, id swim.DialID, how swim.ConnEnding)
 	// price is that a crash within milliseconds of a refutation may be detected only after the
 	// suspicion timeout.
 	justRefuted := now.Sub(w.refuted) < c.p.ShortestAckTimeout()/justRefutedDivisor
-	provenPath := w.path != swim.PathUnchecked && !w.unproven()
+	provenPath := w.path != swim.PathUnchecked && !w.fromOtherHost()
 	if how == swim.ConnClosed && provenPath && !justRefuted {
 		c.startCrashCheck(now, w.member, true)
 	}

@@ -18,11 +18,11 @@ import (
 //
 // The broadcasts of the Delegate keep their own rounds and their own rate limit.
 
-// load is the state of gossip during heavy churn.
-type load struct {
+// churn is the state of gossip during heavy churn.
+type churn struct {
 	last             time.Time // when the last round was sent
-	packetsBusyUntil time.Time // limits packets: each round adds GossipInterval/loadRounds
-	step             int       // counter with which LoadStep varies the targets
+	packetsBusyUntil time.Time // limits packets: each round adds GossipInterval/churnRounds
+	step             int       // counter with which ChurnStep varies the targets
 	fresh            bool      // an update was queued after the last packet
 	full             bool      // the last packet had no room for all updates
 
@@ -31,27 +31,27 @@ type load struct {
 }
 
 const (
-	// loadBegins is the threshold for heavy churn, in GossipIntervals. Both the gossip rate limiter
-	// and Pacer.changes must be that far ahead of the clock. The normal rules then already delay
-	// new updates by an eighth of an interval.
-	loadBegins = freshBurst / 2
+	// churnBegins is the threshold for heavy churn, in GossipIntervals. Both the gossip rate
+	// limiter and Pacer.changes must be that far ahead of the clock. The normal rules then already
+	// delay new updates by an eighth of an interval.
+	churnBegins = freshBurst / 2
 
 	// changeWeight is how many GossipIntervals each change of a member adds to the churn measure
-	// Pacer.changes, which is capped at twice loadBegins. By default, heavy churn thus needs over
+	// Pacer.changes, which is capped at twice churnBegins. By default, heavy churn thus needs over
 	// 2.5 changes a second, and ends up to 6.4 s after the last.
 	changeWeight = 2
 
-	// loadBurst is how many rounds of full packets may be sent in a burst during heavy churn. It
+	// churnBurst is how many rounds of full packets may be sent in a burst during heavy churn. It
 	// exceeds Burst, because that may be used up when the churn is detected. The 16 extra rounds
 	// can send a short update about each of some 300 members six times.
-	loadBurst = Burst + 16
+	churnBurst = Burst + 16
 
-	// During heavy churn, gossip rounds are at least loadGapPercent percent of GossipInterval
+	// During heavy churn, gossip rounds are at least churnGapPercent percent of GossipInterval
 	// apart: 100 packets a second by default. Suspect messages and full packets do not wait that
-	// long. They are limited to loadRounds rounds per interval, after the first Burst rounds.
-	loadGapPercent = 15
-	gapMembers     = 200 // with n members, rounds are gapMembers/n - 0.05 intervals apart
-	loadRounds     = 8
+	// long. They are limited to churnRounds rounds per interval, after the first Burst rounds.
+	churnGapPercent = 15
+	gapMembers      = 200 // with n members, rounds are gapMembers/n - 0.05 intervals apart
+	churnRounds     = 8
 
 	// CutTransmits is how often a join or a metadata change is sent during heavy churn, if members
 	// that miss it will get it by push/pull. In a test with 1,000 members and 5 % packet loss, six
@@ -67,56 +67,57 @@ const (
 	recountInterval = 10 * time.Second
 )
 
-// Loaded reports whether this node gossips by the rules for heavy churn.
-func (p *Pacer) Loaded() bool { return p.load != nil }
+// InHighChurn reports whether this node gossips by the rules for heavy churn.
+func (p *Pacer) InHighChurn() bool { return p.churn != nil }
 
 // Changed counts a change of a member. It reports whether changes have just become so frequent that
 // the rules for heavy churn begin to apply.
 func (p *Pacer) Changed(now time.Time) (begins bool) {
 	interval := p.params.GossipInterval
 	at := now.Sub(p.table.Epoch())
-	p.changes = min(max(p.changes, at)+changeWeight*interval, at+2*loadBegins*interval)
-	if p.load != nil || !p.mayBeLoaded() {
+	p.changes = min(max(p.changes, at)+changeWeight*interval, at+2*churnBegins*interval)
+	if p.churn != nil || !p.allowsChurnRules() {
 		return false
 	}
-	fewChanges := p.changes-at < loadBegins*interval
-	budgetIsLeft := p.updates.busyUntil.Sub(now) < loadBegins*interval
+	fewChanges := p.changes-at < churnBegins*interval
+	budgetIsLeft := p.updates.busyUntil.Sub(now) < churnBegins*interval
 	if fewChanges || budgetIsLeft {
 		return false
 	}
-	p.load = &load{last: p.updates.last}
+	p.churn = &churn{last: p.updates.last}
 	p.updates.full = false
 	return true
 }
 
-// LoadEnds leaves the rules for heavy churn if they no longer apply, and reports whether it has.
+// ChurnEnds leaves the rules for heavy churn if they no longer apply, and reports whether it has.
 // That happens when the changes have stopped and the gossip rate limiter has recovered, or when
-// mayBeLoaded is false.
-func (p *Pacer) LoadEnds(now time.Time) bool {
-	if p.load == nil {
+// allowsChurnRules is false.
+func (p *Pacer) ChurnEnds(now time.Time) bool {
+	if p.churn == nil {
 		return false
 	}
 	used := swim.MaxTime(p.updates.busyUntil, p.updates.urgentBusyUntil).Sub(now)
-	if p.mayBeLoaded() && (p.changes > now.Sub(p.table.Epoch()) || used >= loadBegins*p.params.GossipInterval) {
+	if p.allowsChurnRules() && (p.changes > now.Sub(p.table.Epoch()) || used >= churnBegins*p.params.GossipInterval) {
 		return false
 	}
-	p.updates.last = swim.MaxTime(p.updates.last, p.load.last)
-	p.load = nil
+	p.updates.last = swim.MaxTime(p.updates.last, p.churn.last)
+	p.churn = nil
 	p.updates.forgive(now.Add(Burst * p.params.GossipInterval))
 	return true
 }
 
-// mayBeLoaded reports whether the settings and the cluster size allow the rules for heavy churn.
-func (p *Pacer) mayBeLoaded() bool {
+// allowsChurnRules reports whether the settings and the cluster size allow the rules for heavy
+// churn.
+func (p *Pacer) allowsChurnRules() bool {
 	gossips := p.params.GossipInterval > 0 && p.params.GossipNodes > 0
 	return gossips && p.params.Has(swim.MechEagerGossip) && p.table.Len() > swim.FewMembers
 }
 
-// loadGap returns the time between two gossip rounds with new joins or metadata changes, during
+// churnGap returns the time between two gossip rounds with new joins or metadata changes, during
 // heavy churn. In a larger cluster an update needs more rounds, so the time is shorter. It is a
 // whole GossipInterval up to 190 members, and shortest from 1,000 on.
-func (p *Pacer) loadGap() time.Duration {
-	percent := min(100, max(loadGapPercent, 100*gapMembers/float64(max(1, p.table.Live()))-5))
+func (p *Pacer) churnGap() time.Duration {
+	percent := min(100, max(churnGapPercent, 100*gapMembers/float64(max(1, p.table.Live()))-5))
 	return time.Duration(float64(p.params.GossipInterval) * percent / 100)
 }
 
@@ -128,32 +129,33 @@ func (p *Pacer) CutLimit() int {
 
 // RecountIsDue reports whether the result of Repaired is outdated, so that the caller must count
 // the members and call Recounted first.
-func (p *Pacer) RecountIsDue(now time.Time) bool { return now.Sub(p.load.counted) >= recountInterval }
+func (p *Pacer) RecountIsDue(now time.Time) bool { return now.Sub(p.churn.counted) >= recountInterval }
 
 // Recounted records others, the number of alive or suspect members that run no extra push/pulls
 // during heavy churn (they lack FlagShort).
 func (p *Pacer) Recounted(now time.Time, others int) {
-	p.load.counted = now
-	p.load.repaired = 100*others <= p.table.Live()
+	p.churn.counted = now
+	p.churn.repaired = 100*others <= p.table.Live()
 }
 
 // Repaired reports whether nearly all members run extra push/pulls during heavy churn, and so get
 // the updates that gossip fails to bring them.
-func (p *Pacer) Repaired() bool { return p.load.repaired && p.params.PushPullInterval > 0 }
+func (p *Pacer) Repaired() bool { return p.churn.repaired && p.params.PushPullInterval > 0 }
 
-// LoadFull reports whether the last packet during heavy churn had no room for all updates.
-func (p *Pacer) LoadFull() bool { return p.load.full }
+// ChurnPacketFull reports whether the last packet during heavy churn had no room for all updates.
+func (p *Pacer) ChurnPacketFull() bool { return p.churn.full }
 
-// LoadStep helps to choose the target of the next packet during heavy churn. The target depends on
-// how often the packet's updates have been sent (pattern.go). LoadStep returns the count to assume:
+// ChurnStep helps to choose the target of the next packet during heavy churn. The target depends on
+// how often the packet's updates have been sent (pattern.go). ChurnStep returns the count to
+// assume:
 //
 //   - For a new update it is 0, which selects the first fixed target. So a member misses the update
 //     only if its fixed sender does.
 //   - If the last packet was full, ok is false. The caller uses the real count of the first update.
 //   - Otherwise each packet holds all updates, and the count rotates through the next two fixed
 //     targets and random ones.
-func (p *Pacer) LoadStep() (sent int, ok bool) {
-	l := p.load
+func (p *Pacer) ChurnStep() (sent int, ok bool) {
+	l := p.churn
 	if l.fresh || l.full {
 		return 0, l.fresh
 	}
@@ -161,12 +163,12 @@ func (p *Pacer) LoadStep() (sent int, ok bool) {
 	return 1 + l.step, true
 }
 
-// SentUnderLoad counts a gossip round of that many bytes against the rate limits for heavy churn.
-func (p *Pacer) SentUnderLoad(now time.Time, bytes int) {
-	l, interval := p.load, p.params.GossipInterval
+// SentInChurn counts a gossip round of that many bytes against the rate limits for heavy churn.
+func (p *Pacer) SentInChurn(now time.Time, bytes int) {
+	l, interval := p.churn, p.params.GossipInterval
 	l.last = now
-	l.packetsBusyUntil = swim.MaxTime(l.packetsBusyUntil, now).Add(interval / loadRounds)
-	p.updates.pay(now, min(interval, p.CostOf(bytes)), (loadBurst-1+Overdraft)*interval)
+	l.packetsBusyUntil = swim.MaxTime(l.packetsBusyUntil, now).Add(interval / churnRounds)
+	p.updates.pay(now, min(interval, p.CostOf(bytes)), (churnBurst-1+Overdraft)*interval)
 	p.updates.countRound(p.TransmitLimit() / p.params.GossipNodes)
 }
 

@@ -36,7 +36,7 @@ type Pacer struct {
 	forwardQueues *[transmit.ForwardQueues]forwardQueue // nil until broadcasts are first forwarded
 	forwardAcks   []uint32
 	congestion    congestion
-	load          *load // nil except during heavy churn
+	churn         *churn // nil except during heavy churn
 	// changes measures churn, like a leaky bucket: each change of a member moves this time further
 	// ahead of the clock. It is counted from the table's epoch.
 	changes time.Duration
@@ -46,7 +46,7 @@ type Pacer struct {
 func NewPacer(p *swim.Params, members *table.Summary) Pacer { return Pacer{params: p, table: members} }
 
 // Next returns when to gossip the waiting updates. own means that one of them is about this node.
-// During heavy churn, use NextUnderLoad.
+// During heavy churn, use NextInChurn.
 func (p *Pacer) Next(now time.Time, own bool) time.Time {
 	due := p.updates.nextTick(now, p.params.GossipInterval)
 	if p.params.Has(swim.MechEagerGossip) {
@@ -80,11 +80,10 @@ func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 	return p.updates.gatherUntil
 }
 
-// NextUnderLoad returns when to gossip the waiting updates during heavy churn. unsentSuspicion
-// means that a suspect message, a refutation or an update about this node has not been sent even
-// once.
-func (p *Pacer) NextUnderLoad(now time.Time, own, unsentSuspicion bool) time.Time {
-	l, interval := p.load, p.params.GossipInterval
+// NextInChurn returns when to gossip the waiting updates during heavy churn. unsentSuspicion means
+// that a suspect message, a refutation or an update about this node has not been sent even once.
+func (p *Pacer) NextInChurn(now time.Time, own, unsentSuspicion bool) time.Time {
+	l, interval := p.churn, p.params.GossipInterval
 	gap := interval // the default is for repeats, which can share a packet with later updates
 	switch {
 	case p.updates.crashRounds > 0, unsentSuspicion:
@@ -94,11 +93,11 @@ func (p *Pacer) NextUnderLoad(now time.Time, own, unsentSuspicion bool) time.Tim
 	case l.full:
 		gap = 0
 	case p.updates.fresh > 0, own: // UpdateNode and Leave block until their update is sent
-		gap = p.loadGap()
+		gap = p.churnGap()
 	}
 	due := swim.MaxTime(l.last.Add(gap), now.Add(interval/batchShare))
-	due = swim.MaxTime(due, p.updates.budget().Add(-(loadBurst-1)*interval))
-	return swim.MaxTime(due, l.packetsBusyUntil.Add(-Burst*interval/loadRounds))
+	due = swim.MaxTime(due, p.updates.budget().Add(-(churnBurst-1)*interval))
+	return swim.MaxTime(due, l.packetsBusyUntil.Add(-Burst*interval/churnRounds))
 }
 
 // NextForUser returns when to ask the Delegate for broadcasts next. ok is false if it has none.
@@ -119,8 +118,8 @@ func (p *Pacer) MarkUrgent() { p.updates.markUrgent() }
 // Queued records that an update was queued, and plans to gossip it soon. crash means that the
 // update reports a crash that fast crash detection has found.
 func (p *Pacer) Queued(recentRefutation, crash bool) {
-	if p.load != nil {
-		p.load.fresh = true
+	if p.churn != nil {
+		p.churn.fresh = true
 	}
 	p.updates.fresh = p.freshRounds(recentRefutation)
 	switch {

@@ -35,7 +35,7 @@ const (
 	// answers count against the gossip rate limit, and requests are ignored once that is overdrawn
 	// by requestBurst GossipIntervals. So by default they delay the next update by 10 s at most.
 	// The 24 leaves room for the answers to one gossip round, which cost at most 24 intervals.
-	requestBurst = loadBurst + 24
+	requestBurst = churnBurst + 24
 )
 
 // offer is a sent list of members whose full records the receiver may request.

@@ -22,7 +22,7 @@ type Round struct {
 func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 	interval, userFresh := p.params.GossipInterval, p.user.fresh
 	r := Round{Limit: p.TransmitLimit(), Needed: packets}
-	r.HasUpdates = p.load == nil && p.updates.takesUpdates(now, waiting, userFresh)
+	r.HasUpdates = p.churn == nil && p.updates.takesUpdates(now, waiting, userFresh)
 	r.Routine = !r.HasUpdates && !userFresh
 	r.Share = p.params.UserGossip && (userFresh || now.Sub(p.updates.last) >= interval/2)
 	switch {
@@ -46,8 +46,8 @@ func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 
 // Filled is called after a packet was filled with updates. full means that not all of them fitted.
 func (p *Pacer) Filled(full bool) {
-	if p.load != nil {
-		p.load.full, p.load.fresh = full, false
+	if p.churn != nil {
+		p.churn.full, p.churn.fresh = full, false
 	} else {
 		p.updates.full = full
 	}
