@@ -1,7 +1,7 @@
 // Package hub carries the packets of tlstransport and quictransport over connections whose two ends
 // have checked each other's certificates.
 //
-//	Write → link (link.go) → connect ── hello.go ──► Arrive (guest.go) → Greet → Receive → Packets
+//	Write → link (link.go) → connect ── hello.go ──► Arrive (inbound.go) → Greet → Receive → Packets
 //
 // A connection carries packets in one direction only, from the node that has dialed it. So a packet
 // always goes to the process that listens at its address, and no node can attract packets by

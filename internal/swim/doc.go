@@ -8,7 +8,8 @@
 //	message                  the input: decoded messages
 //	effects, trace           the output: packets, TCP connections, notices, and events for the log
 //	pushpull, clusterid      what is sent in a push/pull
-//	wires, watch, explain    crash-detection connections; watches; why a member is in its state
+//	idle_conn                crash-detection connections
+//	watch, explain           watches; why a member is in its state
 //	notice_backlog           the notices that wait for the program's delegates
 //	mechanism                for experiments only
 //

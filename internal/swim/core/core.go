@@ -19,7 +19,7 @@
 // These files are additions of this library, and can be read in any order:
 //
 //	health                   why an isolated or paused node does not blame other members
-//	wires                    idle TCP connections for fast crash detection
+//	idle_conn                idle TCP connections for fast crash detection
 //	name                     two addresses claim one name
 //	nonmember                updates from unknown hosts, and members that may be forged
 //	identity*, sealing       members with keys of their own; encryption version 2

@@ -12,9 +12,9 @@ import (
 // This file implements fast crash detection, which saves a crashed process from staying listed for
 // a whole suspicion timeout. A crash is confirmed in four steps:
 //
-//   - An idle TCP connection to the member (wires.go) breaks, that is, it closes without a close
-//     notification. That alone proves nothing, so this node starts a crash check: it pings the
-//     member over UDP and TCP, at intervals that double.
+//   - An idle TCP connection to the member (idle_conn.go) breaks, that is, it closes without a
+//     close notification. That alone proves nothing, so this node starts a crash check: it pings
+//     the member over UDP and TCP, at intervals that double.
 //   - If the member's port refuses a connection, or an ack timeout passes without an answer, this
 //     node becomes a witness. It gossips a suspect message with the witness flag. It also sends
 //     that message directly to its own neighbours, because some of them had idle connections to the

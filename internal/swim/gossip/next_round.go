@@ -10,7 +10,7 @@
 //	next_round, pacer_*      when the next round is due
 //	round                    what a round may carry
 //	queue, answered          the updates that wait; which acks may carry them
-//	load, offer              the rules under load
+//	churn, offer             the rules for high churn
 //	forward                  forwarding a flood of broadcasts
 //	congestion, pattern      a slow transport; the fixed pattern of targets
 //

@@ -14,8 +14,8 @@
 //	identity_test.go   which members belong to one cluster, and which stay apart
 //	names_test.go      two nodes have the same name
 //	signed_test.go     members with keys of their own; a member that forges messages
-//	liar_test.go       a member that lies with the help of the messages that it receives
-//	load_test.go       large metadata that keeps changing
+//	malicious_test.go  a member that lies with the help of the messages that it receives
+//	churn_test.go      large metadata that keeps changing
 //	between_test.go    Between, and the log of probes
 //	streams_test.go    custom transports whose streams do not behave like TCP connections
 //

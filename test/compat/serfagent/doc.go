@@ -16,6 +16,6 @@
 // A member of package serf has none of these limits: serf_test.go puts one beside an agent.
 // rpc_test.go and handlers_test.go compare the agent of cmd/memberlist with Serf's, and
 // agent_line_test.go does so for its link named serf. agent_move_test.go moves a cluster from one to the other and back.
-// verbs_test.go compares its verbs under the name serf with Serf's, and manual_test.go runs the examples of Serf's manual.
+// subcommands_test.go compares its verbs under the name serf with Serf's, and manual_test.go runs the examples of Serf's manual.
 // logs_test.go compares the log lines that operators search for.
 package serfagent
