@@ -63,7 +63,7 @@ var settings = map[string]func(p *swim.Params, v string) error{
 	"compare":      func(p *swim.Params, v string) error { return parseInto(&p.AlwaysDeltaSync, v, strconv.ParseBool) },
 	// The value of "zones" is only validated here. Case.zone uses it.
 	"zones": func(_ *swim.Params, v string) error { return parseInto(new(int), v, strconv.Atoi) },
-	// "off" disables mechanisms of the protocol, as in off=damping,last-look.
+	// "off" disables mechanisms of the protocol, as in off=flap-damping,final-probe.
 	"off": func(p *swim.Params, v string) error {
 		off := strings.Split(v, ",")
 		for _, name := range swim.Mechanisms() {

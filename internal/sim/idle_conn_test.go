@@ -123,7 +123,7 @@ func TestLookingAroundFindsAMemberWithoutNeighbours(t *testing.T) {
 		c := warmCluster(32, 0, fixedLink, switchOff(off...))
 		return c.untilAllKnow(t, (*Cluster).kill, withNeighbours(c.Nodes[0]))
 	}
-	with, without := took(), took("looking around")
+	with, without := took(), took("neighbour checks")
 	t.Logf("known to all after %v, and after %v without looking around", with, without)
 	if with > 200*time.Millisecond || without < time.Second {
 		t.Errorf("known to all after %v with looking around, and %v without; want at most 200ms, and at least 1s", with, without)
@@ -495,7 +495,7 @@ func TestManyCrashesTakeTheOrdinaryTime(t *testing.T) {
 
 // An idle cluster has four wires at each member, keeps them, and sends the same packets as without wires.
 func TestIdleWiresCostNoPacket(t *testing.T) {
-	with, without := warmCluster(16, 0, fixedLink, nil), warmCluster(16, 0, fixedLink, switchOff("wires"))
+	with, without := warmCluster(16, 0, fixedLink, nil), warmCluster(16, 0, fixedLink, switchOff("idle connections"))
 	before := slices.Clone(with.Nodes[0].idleConns)
 	with.Run(10 * time.Minute)
 	without.Run(10 * time.Minute)

@@ -101,7 +101,7 @@ func TestNodeKnowsWhyItsCrashWouldHaveNoWitness(t *testing.T) {
 		"alone":          {1, nil, nil, swim.Witnessed},
 		"two":            {2, nil, nil, swim.Witnessed},
 		"eight":          {8, nil, nil, swim.Witnessed},
-		"switched off":   {8, switchOff("wires"), nil, swim.WiresOff},
+		"switched off":   {8, switchOff("idle connections"), nil, swim.WiresOff},
 		"one with wires": {8, oneWithWires, nil, swim.TooFewWithWires},
 		"service mesh":   {8, nil, mesh, swim.WiresProxied},
 		"just reset":     {8, nil, reset, swim.WiresNotOpen},

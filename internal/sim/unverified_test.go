@@ -52,7 +52,7 @@ func TestOldMemberReportsAKilledNewcomerLater(t *testing.T) {
 	if seed, others := untilKnown(5*time.Second, "checksums"); seed < shortest || seed > shortest+time.Second || others > time.Second {
 		t.Errorf("killed after 5 s, without checksums: the seed knows after %v, the others after %v; a suspicion lasts %v", seed, others, shortest)
 	}
-	if seed, _ := untilKnown(5*time.Second, "unheard members"); seed > time.Second {
+	if seed, _ := untilKnown(5*time.Second, "unverified members"); seed > time.Second {
 		t.Errorf("killed after 5 s, and no member is unheard: the seed knows after %v", seed)
 	}
 	if seed, others := untilKnown(45 * time.Second); max(seed, others) > time.Second {

@@ -2,8 +2,9 @@ package swim
 
 import "slices"
 
-// Mechanism is one of the things that this library adds to basic SWIM. Experiments switch
-// them off to measure what each is worth (TestAblation). Users cannot.
+// Mechanism is one of the things that this library adds to basic SWIM. Experiments switch them off
+// to measure what each is worth (TestAblation). Users cannot. The order of the constants must not
+// change, because random simulations draw the bits from their seeds.
 type Mechanism uint32
 
 const (
@@ -17,28 +18,29 @@ const (
 	MechEagerGossip
 	// MechPauseCheck extends the deadlines of other members after this process was paused.
 	MechPauseCheck
-	// MechVerify gives a suspect a final probe before it is declared dead.
-	MechVerify
+	// MechFinalProbe gives a suspect a final probe before it is declared dead.
+	MechFinalProbe
 	// MechAdaptiveTimeout sends indirect pings when an ack is later than the target's usual RTT.
 	MechAdaptiveTimeout
-	// MechDeafness keeps a node that receives nothing from suspecting anybody.
-	MechDeafness
+	// MechIsolation keeps a node that receives nothing from suspecting anybody.
+	MechIsolation
 	// MechCoordinated coordinates the probe targets, so each member is probed once per interval.
 	MechCoordinated
 	// MechFollowUp makes the nodes that have noticed a failure probe more members.
 	MechFollowUp
 	// MechPattern sends half of the gossip along a fixed pattern that leaves no member out.
 	MechPattern
-	// MechTellAccused answers a ping from a suspect or dead member with the message about it.
-	MechTellAccused
+	// MechAttachState answers a ping from a suspect or dead member with the message about it.
+	MechAttachState
 	// MechRefuteAgain answers an outdated suspect or dead message by repeating the refutation.
 	MechRefuteAgain
 	// MechDamping hides a flapping member for a while after its return.
 	MechDamping
-	// MechCallOut makes a node that receives nothing refute preemptively.
-	MechCallOut
-	// MechDoubt rate-limits suspect messages of a node whose probes fail or whose suspects refute.
-	MechDoubt
+	// MechPreemptiveRefute makes a node that receives nothing refute preemptively.
+	MechPreemptiveRefute
+	// MechDoubtful rate-limits suspect messages of a node whose probes fail or whose suspects
+	// refute.
+	MechDoubtful
 	// MechClaim lets a name move to another address if the known address does not answer.
 	MechClaim
 	// MechQuietJoin gossips less often what a node has learned by joining.
@@ -49,18 +51,19 @@ const (
 	MechQuietConfirm
 	// MechStandIn makes a node that probes a suspect also probe that suspect's own target.
 	MechStandIn
-	// MechHeard sends only pings to an unverified member (one that has answered nobody yet).
-	MechHeard
-	// MechWires keeps idle TCP connections to neighbours, whose end reveals a crash.
-	MechWires
-	// MechLookAround makes a node that has detected a crash also check its new neighbour.
-	MechLookAround
-	// MechCap limits a confirmed suspicion to the timeout of a cluster of 100 members.
-	MechCap
+	// MechUnverified sends only pings to an unverified member (one that has answered nobody yet).
+	MechUnverified
+	// MechIdleConns keeps idle TCP connections to neighbours, whose end reveals a crash.
+	MechIdleConns
+	// MechCheckNeighbours makes a node that has detected a crash also check its new neighbour.
+	MechCheckNeighbours
+	// MechCappedSuspicion limits a confirmed suspicion to the timeout of a cluster of 100 members.
+	MechCappedSuspicion
 	// MechRemind pings a suspect with few confirmations, in case its refutation was lost.
 	MechRemind
-	// MechPassOn sends suspect and dead messages directly to the next member during a mass failure.
-	MechPassOn
+	// MechForwardFailures sends suspect and dead messages directly to the next member during a mass
+	// failure.
+	MechForwardFailures
 	// MechChecksum detects differing member lists in probes, and checks a missed death at once.
 	MechChecksum
 
@@ -70,36 +73,41 @@ const (
 // Mechanisms returns the names that the mechanisms have in experiments and simulations, in the
 // order of their bits.
 func Mechanisms() []string {
-	return []string{
-		"awareness",
-		"confirmations",
-		"buddy",
-		"eager gossip",
-		"pause check",
-		"last look",
-		"adaptive timeout",
-		"deafness",
-		"coordinated probes",
-		"follow-up probes",
-		"gossip pattern",
-		"telling the accused",
-		"repeated refutation",
-		"damping",
-		"calling out",
-		"doubt",
-		"moving names",
-		"quiet joins",
-		"second ping",
-		"quiet confirmations",
-		"stand-ins",
-		"unheard members",
-		"wires",
-		"looking around",
-		"capped suspicion",
-		"reminders",
-		"passing on",
-		"checksums",
+	nameOf := map[Mechanism]string{
+		MechAwareness:        "awareness",
+		MechConfirmations:    "confirmations",
+		MechBuddy:            "buddy",
+		MechEagerGossip:      "eager gossip",
+		MechPauseCheck:       "pause check",
+		MechFinalProbe:       "final probe",
+		MechAdaptiveTimeout:  "adaptive timeout",
+		MechIsolation:        "local isolation",
+		MechCoordinated:      "coordinated probes",
+		MechFollowUp:         "follow-up probes",
+		MechPattern:          "gossip pattern",
+		MechAttachState:      "attached state",
+		MechRefuteAgain:      "repeated refutation",
+		MechDamping:          "flap damping",
+		MechPreemptiveRefute: "preemptive refutation",
+		MechDoubtful:         "doubtful",
+		MechClaim:            "name claims",
+		MechQuietJoin:        "quiet joins",
+		MechPingAgain:        "ping again",
+		MechQuietConfirm:     "quiet confirmations",
+		MechStandIn:          "stand-ins",
+		MechUnverified:       "unverified members",
+		MechIdleConns:        "idle connections",
+		MechCheckNeighbours:  "neighbour checks",
+		MechCappedSuspicion:  "capped suspicion",
+		MechRemind:           "reminders",
+		MechForwardFailures:  "forwarded failures",
+		MechChecksum:         "checksums",
 	}
+	var names []string
+	for m := Mechanism(1); m&MechAll != 0; m <<= 1 {
+		names = append(names, nameOf[m])
+	}
+	return names
 }
 
 // Without returns the parameters with these mechanisms switched off. It panics if one of

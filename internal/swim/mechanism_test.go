@@ -6,34 +6,34 @@ import "testing"
 // bits: random simulations draw bits.
 func TestEveryMechanismHasALine(t *testing.T) {
 	named := map[string]Mechanism{
-		"awareness":           MechAwareness,
-		"confirmations":       MechConfirmations,
-		"buddy":               MechBuddy,
-		"eager gossip":        MechEagerGossip,
-		"pause check":         MechPauseCheck,
-		"last look":           MechVerify,
-		"adaptive timeout":    MechAdaptiveTimeout,
-		"deafness":            MechDeafness,
-		"coordinated probes":  MechCoordinated,
-		"follow-up probes":    MechFollowUp,
-		"gossip pattern":      MechPattern,
-		"telling the accused": MechTellAccused,
-		"repeated refutation": MechRefuteAgain,
-		"damping":             MechDamping,
-		"calling out":         MechCallOut,
-		"doubt":               MechDoubt,
-		"moving names":        MechClaim,
-		"quiet joins":         MechQuietJoin,
-		"second ping":         MechPingAgain,
-		"quiet confirmations": MechQuietConfirm,
-		"stand-ins":           MechStandIn,
-		"unheard members":     MechHeard,
-		"wires":               MechWires,
-		"looking around":      MechLookAround,
-		"capped suspicion":    MechCap,
-		"reminders":           MechRemind,
-		"passing on":          MechPassOn,
-		"checksums":           MechChecksum,
+		"awareness":             MechAwareness,
+		"confirmations":         MechConfirmations,
+		"buddy":                 MechBuddy,
+		"eager gossip":          MechEagerGossip,
+		"pause check":           MechPauseCheck,
+		"final probe":           MechFinalProbe,
+		"adaptive timeout":      MechAdaptiveTimeout,
+		"local isolation":       MechIsolation,
+		"coordinated probes":    MechCoordinated,
+		"follow-up probes":      MechFollowUp,
+		"gossip pattern":        MechPattern,
+		"attached state":        MechAttachState,
+		"repeated refutation":   MechRefuteAgain,
+		"flap damping":          MechDamping,
+		"preemptive refutation": MechPreemptiveRefute,
+		"doubtful":              MechDoubtful,
+		"name claims":           MechClaim,
+		"quiet joins":           MechQuietJoin,
+		"ping again":            MechPingAgain,
+		"quiet confirmations":   MechQuietConfirm,
+		"stand-ins":             MechStandIn,
+		"unverified members":    MechUnverified,
+		"idle connections":      MechIdleConns,
+		"neighbour checks":      MechCheckNeighbours,
+		"capped suspicion":      MechCappedSuspicion,
+		"reminders":             MechRemind,
+		"forwarded failures":    MechForwardFailures,
+		"checksums":             MechChecksum,
 	}
 	var all Mechanism
 	for i, name := range Mechanisms() {
@@ -46,8 +46,8 @@ func TestEveryMechanismHasALine(t *testing.T) {
 	if all != MechAll {
 		t.Errorf("mechanisms %b have no name", MechAll&^all)
 	}
-	p := LAN().Without("awareness", "doubt")
-	if p.Off != MechAwareness|MechDoubt || p.Without().Off != p.Off {
+	p := LAN().Without("awareness", "doubtful")
+	if p.Off != MechAwareness|MechDoubtful || p.Without().Off != p.Off {
 		t.Errorf("%b switched off", p.Off)
 	}
 }

@@ -154,7 +154,7 @@ func (p *Params) Flags() (flags uint8) {
 		flags |= FlagSeal2
 	}
 	canCheckCrashes := p.ProbeInterval > 0 && p.StreamPings
-	if p.Wires > 0 && canCheckCrashes && p.Has(MechWires) {
+	if p.Wires > 0 && canCheckCrashes && p.Has(MechIdleConns) {
 		flags |= FlagWires
 	}
 	// A node with nothing else to announce omits FlagShort too, so that its record looks like one

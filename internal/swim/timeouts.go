@@ -57,7 +57,7 @@ func (p *Params) Confirmations(n int) (k int, shortest time.Duration, extra int,
 	if p.PauseTolerance > 0 && k > 0 {
 		shortest = min(shortest, p.PauseTolerance)
 	}
-	if _, limit, _ := p.SuspicionTimes(cappedSize); limit < shortest && k > 0 && p.Has(MechCap) {
+	if _, limit, _ := p.SuspicionTimes(cappedSize); limit < shortest && k > 0 && p.Has(MechCappedSuspicion) {
 		capped = limit
 		for size := 10 * cappedSize; size <= n; size *= 10 {
 			extra++

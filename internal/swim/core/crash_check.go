@@ -243,7 +243,7 @@ func (a *crashCheck) becomeWitness(c *Core, now time.Time) {
 	for _, to := range append(near, beyond...) {
 		c.sendTo(to, report.Append(c.fx.Buf))
 	}
-	if c.p.Has(swim.MechLookAround) {
+	if c.p.Has(swim.MechCheckNeighbours) {
 		for _, next := range beyond {
 			c.startCrashCheck(now, next, false)
 		}

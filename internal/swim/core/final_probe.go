@@ -75,7 +75,7 @@ const MaxSpared = 3
 
 // allowsFinalProbe reports whether the suspect still gets a last ping before it is declared dead.
 func (s *suspicion) allowsFinalProbe(p *swim.Params) bool {
-	return p.Has(swim.MechVerify) && s.spared < MaxSpared
+	return p.Has(swim.MechFinalProbe) && s.spared < MaxSpared
 }
 
 // finalProbeDue returns when to send the last ping to the suspect m, so that the ping times out

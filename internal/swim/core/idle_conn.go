@@ -300,7 +300,7 @@ func (c *Core) lacksConnFrom(now time.Time, m *member) bool {
 func (c *Core) recordBrokenConn(now time.Time, m *member) {
 	w := &c.wires
 	w.broken = append(w.broken[max(0, len(w.broken)+1-maxAccepted):], brokenConn{m, now})
-	if !c.rounds[roundPreemptiveRefute].Scheduled() && c.p.Has(swim.MechCallOut) {
+	if !c.rounds[roundPreemptiveRefute].Scheduled() && c.p.Has(swim.MechPreemptiveRefute) {
 		c.timers.Set(now, &c.rounds[roundPreemptiveRefute], now.Add(c.p.ShortestAckTimeout()/2))
 	}
 }

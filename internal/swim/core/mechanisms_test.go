@@ -137,7 +137,7 @@ func TestBurstsDoNotHoldUpTheRest(t *testing.T) {
 // However many members are accused, a node begins one probe and at most extraProbes more
 // in an interval. (After deafness it begins probes anew, which are not counted here.)
 func TestProbesOfAnIntervalAreBounded(t *testing.T) {
-	s, now := crowdedCore(60, func(p *swim.Params) { p.PushPullInterval, p.Off = 0, swim.MechDeafness })
+	s, now := crowdedCore(60, func(p *swim.Params) { p.PushPullInterval, p.Off = 0, swim.MechIsolation })
 	now = pass(s, now, time.Second)
 	start, most := 0, 0
 	for i := range 20 {
@@ -264,7 +264,7 @@ func TestEvidenceIsBounded(t *testing.T) {
 // A confirmation is sent half as often as the first accusation, unless more transmissions of that accusation
 // are left.
 func TestConfirmationsAreQuiet(t *testing.T) {
-	s, now := loneCore(func(p *swim.Params) { p.ProbeInterval, p.Off = time.Hour, swim.MechFollowUp|swim.MechHeard })
+	s, now := loneCore(func(p *swim.Params) { p.ProbeInterval, p.Off = time.Hour, swim.MechFollowUp|swim.MechUnverified })
 	for i := range 40 {
 		s.handleAlive(now, testkit.Alive(fmt.Sprint("m", i), 1, byte(10+i)))
 	}

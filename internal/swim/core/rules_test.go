@@ -19,7 +19,7 @@ import (
 func loneCore(change func(p *swim.Params)) (*Core, time.Time) {
 	p := swim.LAN()
 	p.Name = "me"
-	p.Off = swim.MechHeard // the members that tests bring by gossip count as heard
+	p.Off = swim.MechUnverified // the members that tests bring by gossip count as heard
 	if change != nil {
 		change(&p)
 	}
@@ -155,7 +155,7 @@ func TestMembersThatCameAndWentLeaveNothingBehind(t *testing.T) {
 
 // H23: an old alive message brings a reaped member back. The member is dead again after one suspicion.
 func TestStaleClaimOfLifeDoesNotLast(t *testing.T) {
-	s, now := loneCore(func(p *swim.Params) { p.HealInterval, p.Off = 0, swim.MechDeafness })
+	s, now := loneCore(func(p *swim.Params) { p.HealInterval, p.Off = 0, swim.MechIsolation })
 	s.handleAlive(now, testkit.Alive("ghost", 1, 2))
 	pass(s, now, time.Minute)
 	if m := s.table.Named("ghost"); m != nil && !m.Gone() {
@@ -240,7 +240,7 @@ func TestSequenceNumbersInUseAreSkipped(t *testing.T) {
 // X33: acks for numbers that count up do not hide a crash, because pings have random
 // numbers.
 func TestBlindAcksHideNoCrash(t *testing.T) {
-	s, now := loneCore(func(p *swim.Params) { p.Off |= swim.MechDeafness })
+	s, now := loneCore(func(p *swim.Params) { p.Off |= swim.MechIsolation })
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	for range 600 { // a minute
 		for seq := range uint32(1000) {

@@ -63,7 +63,7 @@ func (h *Health) Failures() int { return h.outcomes.failed }
 // if the distrust has just begun.
 func (h *Health) UpdateDoubtful(now time.Time) (doubtful, begins bool) {
 	d := &h.outcomes
-	if !h.p.Has(swim.MechDoubt) || h.Isolated() {
+	if !h.p.Has(swim.MechDoubtful) || h.Isolated() {
 		return false, false // the isolation timeout already delays suspicions long enough
 	}
 	if !d.thresholdReached(now) {
@@ -105,7 +105,7 @@ func (h *Health) AnySuspicionRefuted(now time.Time) { h.outcomes.anyRefuted = no
 
 // Doubtful reports whether this node distrusts its own probes and rate-limits its suspect messages.
 func (h *Health) Doubtful(now time.Time) bool {
-	if !h.p.Has(swim.MechDoubt) || !h.outcomes.thresholdReached(now) {
+	if !h.p.Has(swim.MechDoubtful) || !h.outcomes.thresholdReached(now) {
 		return false
 	}
 	return !h.outcomes.doubtfulSince.IsZero() && now.Sub(h.outcomes.doubtfulSince) <= maxDoubtfulTime

@@ -103,7 +103,7 @@ func (h *Health) AnsweredOverStream(now time.Time) { h.lastStream, h.lastAnswer 
 // reports whether this node is isolated: no message has arrived since sent, not even a nack. begins
 // is true if the node was not isolated before.
 func (h *Health) DetectIsolation(now, sent time.Time) (isolated, begins bool) {
-	if !h.p.Has(swim.MechDeafness) || h.lastReceived.After(sent) {
+	if !h.p.Has(swim.MechIsolation) || h.lastReceived.After(sent) {
 		return false, false
 	}
 	if now.Sub(h.lastStream) <= h.shortestSuspicion() {
@@ -134,7 +134,7 @@ func (h *Health) IsolationTimedOut(now time.Time) bool {
 // would not help. That is from twice the minimum suspicion timeout until isolationTimeout. Other
 // messages may still be arriving.
 func (h *Health) ProbesKeepFailing(now time.Time) bool {
-	if h.outcomes.failed == 0 || !h.p.Has(swim.MechDeafness) {
+	if h.outcomes.failed == 0 || !h.p.Has(swim.MechIsolation) {
 		return false
 	}
 	silent := now.Sub(h.lastAnswer)
@@ -170,7 +170,7 @@ func (h *Health) ProbeTime(now time.Time) time.Duration {
 // All members forward each such message, so the node sends only two per minimum suspicion timeout.
 // It sends a last one when PreemptiveRefuteTimeouts of these timeouts have passed.
 func (h *Health) PreemptiveRefuteDue(now, announced time.Time) bool {
-	if !h.Isolated() || !h.p.Has(swim.MechCallOut) || now.Sub(announced) < h.p.ProbeInterval {
+	if !h.Isolated() || !h.p.Has(swim.MechPreemptiveRefute) || now.Sub(announced) < h.p.ProbeInterval {
 		return false
 	}
 	shortest := h.shortestSuspicion()
