@@ -40,7 +40,7 @@ type lostMembers struct {
 	cluster swim.ClusterIDs    // of this node
 }
 
-// offers is the state with which an isolated node offers its messages to members that it has
+// offers is the state with which a node that is alone offers its messages to members that it has
 // declared dead. A member's answer is called a claim.
 type offers struct {
 	open      []offer
@@ -57,14 +57,14 @@ type offer struct {
 }
 
 const (
-	// An isolated node offers its messages to three members at a time: the one that answered last,
-	// one of the last recentLosses that it declared dead, and any dead one. Each offer and each
-	// answer is sent offerCopies times.
+	// A node that is alone offers its messages to three members at a time: the one that answered
+	// last, one of the last recentLosses that it declared dead, and any dead one. Each offer and
+	// each answer is sent offerCopies times.
 	offerCopies  = 3
 	recentLosses = 9
 
-	// An isolated node offers its messages every tickInterval. After quickRounds unanswered tries,
-	// it slows down to one every idleInterval.
+	// A node that is alone offers its messages every tickInterval. After quickRounds unanswered
+	// tries, it slows down to one every idleInterval.
 	quickRounds = int(repairTime / tickInterval)
 )
 
@@ -117,8 +117,8 @@ func (o *offers) claim(now time.Time, token uint64) *memberlist.Node {
 }
 
 // hasOffer reports whether this node has declared all others dead, and still stores a message that
-// they may lack. One member's confirmation does not change that, because that member may be
-// isolated too.
+// they may lack. One member's confirmation does not change that, because that member may be alone
+// too.
 func (c *core) hasOffer(now time.Time) bool {
 	hasLostAll := len(c.peers) == 0 && len(c.lost.nodes) > 0
 	return hasLostAll && now.Sub(c.own.lastSent) < keepTime

@@ -8,8 +8,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// idleConn is one end of an idle TCP connection for crash detection (Config.Wires). It is in
-// Node.idleConns until the node closes it, or learns that it has ended.
+// idleConn is one end of a crash-detection connection (Config.Wires). It is in Node.idleConns until
+// the node closes it, or learns that it has ended.
 type idleConn struct {
 	node   *Node
 	id     swim.DialID     // its ID in the core of node

@@ -58,7 +58,7 @@ const (
 	EvidenceRefuted
 	// This node itself did not run, or received nothing, for D.
 	EvidencePaused
-	// The member failed a probe, but this node distrusted its own probes and did not suspect it.
+	// The member failed a probe, but this node was doubtful and did not suspect it.
 	EvidenceWithheld
 	// The member came back after failing repeatedly. It is hidden from users for D.
 	EvidenceHeld

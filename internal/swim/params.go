@@ -99,7 +99,7 @@ const (
 // Sizes of a cluster at which the rules change.
 const (
 	// Up to FewMembers, the whole member list is exchanged in each PushPullInterval, and gossip
-	// does not switch to its rules for heavy churn.
+	// does not switch to its rules for high churn.
 	FewMembers = 32
 
 	// Above ManyMembers, a busy seed refers joining nodes to other members, and the rules for a

@@ -72,8 +72,7 @@ const (
 	TracePaused
 	// This node receives nothing from any member.
 	TraceIsolated
-	// This node has become Doubtful: it distrusts its own probes, and rate-limits its suspect
-	// messages.
+	// This node has become Doubtful: it rate-limits its suspect messages.
 	TraceDoubtful
 	// Node failed a probe but was not suspected, because this node is Doubtful.
 	TraceWithheld

@@ -24,7 +24,7 @@ const (
 
 	FlagSeal2 = 1  // the member asks for encryption version 2
 	FlagWires = 32 // the member accepts crash-detection connections
-	// FlagShort: the member reads short records, and runs extra push/pulls under heavy churn.
+	// FlagShort: the member reads short records, and runs extra push/pulls under high churn.
 	FlagShort   = wire.FlagShort
 	FlagChannel = 128 // the member has opened a channel, and reads wire.TypeLayer
 

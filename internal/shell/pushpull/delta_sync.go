@@ -16,9 +16,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A delta sync is a push/pull that carries only the members in which two lists differ, because
-// whole lists cost too much in a large cluster. The protocol decides what the messages contain.
-// This file sends and receives them, and adds the user states:
+// A delta sync (the manual's anti-entropy sync) is a push/pull that carries only the members in
+// which two lists differ, because whole lists cost too much in a large cluster. The protocol
+// decides what the messages contain. This file sends and receives them, and adds the user states:
 //
 //	dialer:     DialDeltaSync → askState → converse
 //	listener:   Answer → serveDeltaSync → answerStep

@@ -8,9 +8,8 @@ import (
 
 // When a leave message or a push/pull says that a member has left or failed, this node sends that
 // member a packet at once to check: a question. One compressed message could cause thousands, so
-// the limit is MaxQuestions per second. Only the first MaxUnverifiedQuestions may go to members
-// that have never answered anybody, and so may be forged. Other members are asked later in any
-// case.
+// the limit is MaxQuestions per second. Only the first MaxUnverifiedQuestions may go to unverified
+// members, which have never answered anybody. Other members are asked later in any case.
 const (
 	MaxQuestions           = 1024
 	MaxUnverifiedQuestions = 4
@@ -25,9 +24,9 @@ type askedHosts struct {
 // maxAskedHosts limits the pings that MayAskHost allows to about one a second.
 const maxAskedHosts = 64
 
-// MayAskHost reports whether a possibly forged member on host may get a last ping before it is
-// removed, and counts the ping. Each host gets one ping per NewMemberWindow, however many members
-// it has. The result is false if needed is false.
+// MayAskHost reports whether an unverified member on host may get a ping before it is removed, and
+// counts the ping. Each host gets one ping per NewMemberWindow, however many members it has. The
+// result is false if needed is false.
 func (g *Gate) MayAskHost(now time.Time, host netip.Addr, needed bool) bool {
 	a := &g.askedHosts
 	if now.Sub(a.since) >= NewMemberWindow {

@@ -21,7 +21,7 @@
 //	health                   why an isolated or paused node does not blame other members
 //	idle_conn                idle TCP connections for fast crash detection
 //	name                     two addresses claim one name
-//	nonmember                updates from unknown hosts, and members that may be forged
+//	nonmember                updates from unknown hosts, and unverified members
 //	identity*, sealing       members with keys of their own; encryption version 2
 //	notice                   which members users see, and why a member is in its state
 //	heal, loss               carrying out the decisions of the packages with these names
@@ -31,7 +31,7 @@
 // Each kind of ping or dial is a type in a file of the same name. It gets its events as an
 // ackHandler, a timerHandler or a dialHandler. The kinds besides probe and relay are:
 //
-//	final_probe              the last ping before a member is declared dead
+//	final_probe              the final probe of a suspect, before it is declared dead
 //	crash_check              pings that confirm a crash after an idle connection has closed
 //	death_check              pings to a suspect that is gone from another node's member list
 //	liveness_check           what those three have in common
@@ -52,7 +52,7 @@
 //
 //	table                    all members, by name, by rank (a hash of the name) and by zone
 //	gossip                   which updates are queued, and when the next round is due
-//	reconcile                when member lists are exchanged, and how two are compared
+//	reconcile                when member lists are exchanged, and how a delta sync works
 //	admit                    how much a non-member may make this node accept and send
 //	health                   how far this node can trust its own observations
 //	heal                     when to reconnect to which failed members and seeds
@@ -111,7 +111,7 @@ type Core struct {
 	// The other members.
 	explained         []*member    // members with evidence for Explain, oldest evidence first
 	unverifiedDetails *table.Local // shared by members that only have the unverified flag
-	unverified        int          // number of members whose address may be forged
+	unverified        int          // number of unverified members
 	verifiedCount     verifiedCount
 	unknown           swim.Record // placeholder record while a new member is inserted
 	claims            claims

@@ -87,8 +87,8 @@ type crashChecks struct {
 	crashesFrom    time.Time
 	suspendedUntil time.Time // until then, the ordinary suspicion timeout applies
 
-	// The member in the last crash report received, and when that arrived. If the same packet has a
-	// ping, its sender is asking whether that member is dead.
+	// The member in the last suspect message from a witness, and when that arrived. If the same
+	// packet has a ping, its sender is asking whether that member is dead.
 	askedAbout *member
 	askedAt    time.Time
 }
@@ -137,7 +137,7 @@ func (c *Core) brokenConnApplies(now time.Time, m *member, incarnation uint32) b
 }
 
 // resumeCrashCheck checks m for a crash again after its incarnation has risen. Earlier refused
-// connections and crash reports are dropped, because m may have restarted.
+// connections and witnesses are forgotten, because m may have restarted.
 func (c *Core) resumeCrashCheck(now time.Time, m *member) {
 	if !c.mayAsk(now, m) {
 		return
@@ -173,8 +173,7 @@ func (a *crashCheck) schedule(c *Core, now time.Time) {
 	c.timers.Set(now, &a.timer, next)
 }
 
-// witnessesNeeded returns how many members must report a crash to confirm it: two, or one in a
-// cluster of two.
+// witnessesNeeded returns how many witnesses confirm a crash: two, or one in a cluster of two.
 func (c *Core) witnessesNeeded() int { return min(2, c.table.Live()-1) }
 
 // declareDue returns the earliest time at which the member may be declared dead. ok is false until
@@ -195,7 +194,7 @@ func (a *crashCheck) declareDue(p *swim.Params) (due time.Time, ok bool) {
 func (a *crashCheck) refuteTime() time.Duration { return a.timeout * 3 / 4 }
 
 // onTimer acts on the member's silence so far, and pings it again if the check goes on. After an
-// ack timeout, this node reports the crash. At the end of the check, it declares the member dead if
+// ack timeout, this node becomes a witness. At the end of the check, it declares the member dead if
 // enough members agree.
 //
 // Silence alone proves nothing after a pause, while this node lacks CPU time, or after too many
@@ -251,7 +250,7 @@ func (a *crashCheck) becomeWitness(c *Core, now time.Time) {
 }
 
 // survivingNeighbours returns this node's peers for idle TCP connections, leaving out the members
-// whose crash it has reported. near are such peers already, and beyond replace the crashed ones.
+// whose crash it has witnessed. near are such peers already, and beyond replace the crashed ones.
 func (c *Core) survivingNeighbours(now time.Time) (near, beyond []*member) {
 	for _, direction := range []int{following, preceding} {
 		found := 0
@@ -301,8 +300,8 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 
 // requestDeadMsg asks some members whether m is dead, because m's crash was reported and the dead
 // message is overdue. When many members crash together, gossip occasionally misses a node. The
-// request is the crash report followed by a ping, and the ack brings the dead message. A push/pull
-// would be too slow for the 0.2 s of TestMissedVerdictIsAskedFor.
+// request is a suspect message with the witness flag, followed by a ping, and the ack brings the
+// dead message. A push/pull would be too slow for the 0.2 s of TestMissedVerdictIsAskedFor.
 //
 // If this node's timers fire late, it postpones the request, because the dead message is probably
 // just as late. If all members of a busy cluster asked about each crash, the requests would cost
@@ -388,7 +387,7 @@ func (c *Core) reportCrash(now time.Time, m *member) {
 	sp := detailsOf(m).suspicion
 	seen := len(sp.witnesses)
 	if !slices.Contains(sp.witnesses, c.p.Name) {
-		seen++ // this node saw the crash only in its last ping to m
+		seen++ // this node saw the crash only in its final probe of m
 	}
 	evidence, trace := swim.EvidenceVanished, swim.TraceVanished
 	if sp.refused {
@@ -469,7 +468,7 @@ func (c *Core) endCrashChecks() {
 }
 
 // onDialed handles the result of a TCP ping. An answer ends the check. At the first refused
-// connection, this node reports the crash. At a later one, it declares the member dead if enough
+// connection, this node becomes a witness. At a later one, it declares the member dead if enough
 // members agree.
 func (a *crashCheck) onDialed(c *Core, now time.Time, result dialResult) {
 	switch result {
@@ -478,7 +477,7 @@ func (a *crashCheck) onDialed(c *Core, now time.Time, result dialResult) {
 		// The member answers over TCP but not over UDP, so a firewall may be rejecting traffic to
 		// this node. Others may then think that this node has crashed. Count the broken connection
 		// twice, which makes this node refute in advance. One broken connection is enough to get it
-		// declared dead, because a member without a connection can add the second crash report.
+		// declared dead, because a member without a connection can be the second witness.
 		if a.broken && a.refusals == 0 {
 			c.recordBrokenConn(now, a.member)
 		}

@@ -33,11 +33,11 @@ import (
 // receive the dead message from those few in the meantime. So a dead member costs each node two
 // pings, rarely three. A CPU-starved node repeats the TCP ping.
 
-// finalProbe is the last ping to a suspect before it is declared dead. An answer ends it and
-// restarts the suspicion timeout. Otherwise it ends when the member refutes or is declared dead.
+// finalProbe is a running final probe of a suspect. An answer ends it and restarts the suspicion
+// timeout. Otherwise it ends when the member refutes or is declared dead.
 //
 // It also limits the harm of a forged dead message. The member has three quarters of the minimum
-// suspicion timeout to answer, and 10 s at most. A forged crash report shortens that to
+// suspicion timeout to answer, and 10 s at most. A forged message from a witness shortens that to
 // ProbeTimeout, and a port that refuses TCP can shorten it further. A member that answers later is
 // removed until it refutes. Forged dead messages make a node ping the member ten times a second at
 // most.
@@ -73,13 +73,13 @@ func (c *Core) streamWait(now time.Time, m *member) time.Duration {
 // this often, but whose refutation never arrives, loses too many packets to stay a member.
 const MaxSpared = 3
 
-// allowsFinalProbe reports whether the suspect still gets a last ping before it is declared dead.
+// allowsFinalProbe reports whether the suspect still gets a final probe.
 func (s *suspicion) allowsFinalProbe(p *swim.Params) bool {
 	return p.Has(swim.MechFinalProbe) && s.spared < MaxSpared
 }
 
-// finalProbeDue returns when to send the last ping to the suspect m, so that the ping times out
-// together with the suspicion. If m gets no such ping, it returns the end of the suspicion.
+// finalProbeDue returns when to start the final probe of the suspect m, so that the probe times out
+// together with the suspicion. If m gets no final probe, it returns the end of the suspicion.
 func (c *Core) finalProbeDue(m *member) time.Time {
 	sp := detailsOf(m).suspicion
 	due := sp.deadline()
@@ -90,7 +90,7 @@ func (c *Core) finalProbeDue(m *member) time.Time {
 }
 
 // suspectAnswered records an ack from m if m is suspect. The ack also counts as the answer to a
-// pending last ping (finalProbe).
+// pending final probe.
 func (c *Core) suspectAnswered(now time.Time, m *member) {
 	if sp := detailsOf(m).suspicion; sp != nil {
 		sp.answered = now
@@ -111,8 +111,8 @@ func (c *Core) spareIfAnswered(now time.Time, m *member) bool {
 	return true
 }
 
-// startFinalProbe pings the suspect m a last time before it is declared dead, unless that is
-// already in progress. It returns false if m is to be declared dead without this ping.
+// startFinalProbe starts the final probe of the suspect m, unless that is already in progress. It
+// returns false if m is to be declared dead without this ping.
 func (c *Core) startFinalProbe(now time.Time, m *member) bool {
 	sp := detailsOf(m).suspicion
 	if final := sp.finalProbe; final != nil {
@@ -158,7 +158,7 @@ func (l *finalProbe) streamAfter(c *Core) time.Duration {
 // earliestRemoteDead returns the earliest time at which this node accepts another member's dead
 // message about the suspect. The sender may be malicious, or have far too short timeouts. So the
 // suspect gets three quarters of this node's minimum suspicion timeout to refute. (Not all of it,
-// because this node may have heard of the suspicion late.) After a crash report or a refused
+// because this node may have heard of the suspicion late.) After a witness's message or a refused
 // connection, the suspect gets only ProbeTimeout.
 func (s *suspicion) earliestRemoteDead(p *swim.Params) time.Time {
 	wait := p.ProbeTimeout
@@ -219,7 +219,7 @@ func (c *Core) shortenFinalProbe(now time.Time, sp *suspicion) {
 	sp.extensionLeft = min(sp.extensionLeft, c.p.ProbeInterval)
 }
 
-// onAck restarts the suspicion timeout, because the suspect has answered its last ping.
+// onAck restarts the suspicion timeout, because the suspect has answered its final probe.
 func (l *finalProbe) onAck(c *Core, now time.Time, _ *swim.Message) {
 	l.end(c)
 	c.endCrashCheck(l.member)

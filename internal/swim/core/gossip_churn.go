@@ -13,15 +13,15 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// This file gossips under load, which means high churn: many joins and metadata changes per second.
-// In a single queue, these would delay suspect messages and refutations. So under load each class
+// This file gossips during high churn, which means many joins and metadata changes per second. In a
+// single queue, these would delay suspect messages and refutations. So during high churn each class
 // of update has its own queue, and joins and metadata changes are sent less often and in shorter
 // forms. Extra push/pulls repair what members then miss.
 //
 // An update with a "head start" of n is queued as if it had been sent n times already.
 
 // countChange counts a join, a return or a metadata change of a member. If such changes are too
-// frequent, it switches gossip to the rules for heavy churn.
+// frequent, it switches gossip to the rules for high churn.
 func (c *Core) countChange(now time.Time) {
 	c.endChurnIfOver(now)
 	if !c.pacer.Changed(now) {
@@ -33,7 +33,7 @@ func (c *Core) countChange(now time.Time) {
 	}
 }
 
-// endChurnIfOver returns to the ordinary gossip rules if the heavy churn has ended.
+// endChurnIfOver returns to the ordinary gossip rules if the high churn has ended.
 func (c *Core) endChurnIfOver(now time.Time) {
 	if !c.pacer.ChurnEnds(now) {
 		return
@@ -45,7 +45,7 @@ func (c *Core) endChurnIfOver(now time.Time) {
 	}
 }
 
-// cutHeadStart returns how many transmissions an update of this class skips during heavy churn, so
+// cutHeadStart returns how many transmissions an update of this class skips during high churn, so
 // that only CutLimit remain. It returns 0 if the update must be sent the full number of times.
 func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 	if class < gossip.Join || !c.missesAreRepaired(now) {
@@ -54,7 +54,7 @@ func (c *Core) cutHeadStart(now time.Time, class table.Class) int {
 	return max(0, c.pacer.TransmitLimit()-c.pacer.CutLimit())
 }
 
-// churnHeadStart returns how many transmissions a new update skips during heavy churn. If it skips
+// churnHeadStart returns how many transmissions a new update skips during high churn. If it skips
 // any, churnHeadStart requests extra push/pulls to make up for them.
 func (c *Core) churnHeadStart(now time.Time, class table.Class) (headStart int) {
 	headStart = c.cutHeadStart(now, class)
@@ -69,8 +69,8 @@ func (c *Core) churnHeadStart(now time.Time, class table.Class) (headStart int) 
 }
 
 // missesAreRepaired reports whether members that miss an update will soon get it by push/pull.
-// Push/pulls must be on, and 99 % of the alive and suspect members must run extra ones during heavy
-// churn, which they announce with FlagShort.
+// Push/pulls must be on, and 99 % of the alive and suspect members must run extra ones during
+// high churn, which they announce with FlagShort.
 func (c *Core) missesAreRepaired(now time.Time) bool {
 	if c.pacer.RecountIsDue(now) {
 		others := 0
@@ -84,7 +84,7 @@ func (c *Core) missesAreRepaired(now time.Time) bool {
 	return c.pacer.Repaired()
 }
 
-// churnRound gossips the queued updates to a few members during heavy churn.
+// churnRound gossips the queued updates to a few members during high churn.
 func (c *Core) churnRound(now time.Time) {
 	if c.gossip.Len() == 0 {
 		return
@@ -123,7 +123,7 @@ func (c *Core) churnRound(now time.Time) {
 	}
 }
 
-// churnTarget returns the fixed target of the next gossip packet during heavy churn, or nil for a
+// churnTarget returns the fixed target of the next gossip packet during high churn, or nil for a
 // random member. first is the class of updates that the packet begins with. Unlike patternTarget,
 // it has no special case for transmission 3 (zones.go), because joins and metadata changes are then
 // never piggybacked on pings.
@@ -161,7 +161,7 @@ func (c *Core) announcedMetaChange() bool {
 	return !c.leaving && c.own.announced.Sub(c.own.suspectedAt) > c.p.ProbeInterval
 }
 
-// fillByClass fills an empty gossip packet to m during heavy churn. It takes the updates of class
+// fillByClass fills an empty gossip packet to m during high churn. It takes the updates of class
 // first, and then the others by urgency. If m supports it, joins and metadata changes are encoded
 // compactly, or only named so that m can request them. It returns the bytes used, and whether some
 // updates did not fit.
@@ -235,8 +235,8 @@ func (c *Core) mayOffer(m *member) bool {
 // that may be new to this node.
 //
 // A forged message must not reach more third parties than a forged ping would. So the request is no
-// longer than o, and goes only to a member's known address. That member must be known to be real,
-// or o must have come from its address.
+// longer than o, and goes only to a member's known address. That member must be verified, or o must
+// have come from its address.
 func (c *Core) handleOffer(now time.Time, sender netip.AddrPort, o *wire.Offer) {
 	from := c.table.Find(o.From)
 	if from == nil || from == c.self || from.Gone() {

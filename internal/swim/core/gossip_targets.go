@@ -8,9 +8,8 @@ import (
 )
 
 // gossipTargets returns random members for a gossip round. It includes members that have been dead
-// for less than GossipToTheDeadTime, because they may still refute. It skips members whose address
-// may be forged, but pings one of them to find out. full says that the last packet had no room for
-// all updates.
+// for less than GossipToTheDeadTime, because they may still refute. It skips unverified members,
+// but pings one of them to find out. full says that the last packet had no room for all updates.
 func (c *Core) gossipTargets(now time.Time, full bool) []*member {
 	pinged, packets := false, c.p.GossipNodes
 	if full && c.pacer.ManyHaveCrashed() {

@@ -76,7 +76,7 @@ func (c *Core) healRound(now time.Time) {
 func (c *Core) pingLost(now time.Time) {
 	for _, n := range c.heal.Members() {
 		// Stop reconnecting to members that are alive again. The news of a return could be forged,
-		// so wait until the member's address is known to be real.
+		// so wait until the member is verified.
 		if m := c.table.Named(n.Name); m != nil && m.State() == swim.Alive && c.isVerified(now, m) {
 			c.heal.Found(n.Name)
 		}

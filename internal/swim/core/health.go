@@ -10,10 +10,10 @@ import (
 // This file keeps a node from blaming other members for its own faults. Package health detects
 // three conditions, and this file acts on them.
 //
-// Isolated: a probe has failed, and during it no message arrived from anybody, not even a nack from
-// the peers that were asked for indirect pings. If only the target had failed, those peers would
-// have replied. So either this node is cut off or all others are gone, and it cannot tell which.
-// Until the isolation timeout expires, it declares nobody dead:
+// Isolated (local isolation): a probe has failed, and during it no message arrived from anybody,
+// not even a nack from the peers that were asked for indirect pings. If only the target had failed,
+// those peers would have replied. So either this node is cut off or all others are gone, and it
+// cannot tell which. Until the isolation timeout expires, it declares nobody dead:
 //
 //   - A failed probe starts no suspicion (probe.endUnacked).
 //   - Suspicions that are already running do not expire (suspicionTimer.onTimer).
@@ -23,8 +23,8 @@ import (
 // isolation. When the isolation timeout expires, the node assumes that the others are really gone,
 // and suspects them as its probes fail. These suspicions count from the start of the isolation.
 //
-// Doubtful: messages arrive, but many probes in a row fail, or several suspects in a row refute.
-// The node then distrusts its own probes, and sends few suspect messages.
+// Doubtful (degraded local health): messages arrive, but many probes in a row fail, or several
+// suspects in a row refute. The node then sends few suspect messages.
 //
 // Paused: a timer fired much too late, so the process was not running, and acks may be waiting
 // unread. After a pause, and after an isolation, probes start again and suspicions are extended.
@@ -79,7 +79,7 @@ func (c *Core) refutePreemptively(now time.Time) {
 }
 
 // withhold reports whether this node must not suspect m, although m has failed a probe. A node that
-// distrusts its own probes (Doubtful) may raise only a few suspicions.
+// is doubtful may raise only a few suspicions.
 func (c *Core) withhold(now time.Time, m *member) bool {
 	doubtful, begins := c.health.UpdateDoubtful(now)
 	if begins {
@@ -101,7 +101,7 @@ func (c *Core) withhold(now time.Time, m *member) bool {
 }
 
 // suspicionEnded tells package health whether the suspect m has died or refuted. If this node's own
-// suspects keep refuting, it starts to distrust its probes.
+// suspects keep refuting, it becomes doubtful.
 func (c *Core) suspicionEnded(now time.Time, m *member, died bool) {
 	sp := detailsOf(m).suspicion
 	// If m's crash was reported, a refutation means that m has restarted, not that the suspicion
@@ -123,8 +123,7 @@ func (c *Core) suspicionEnded(now time.Time, m *member, died bool) {
 	}
 }
 
-// Doubtful reports whether this node distrusts its own probes, and so withholds most suspect
-// messages.
+// Doubtful reports whether this node is doubtful, and so withholds most suspect messages.
 func (c *Core) Doubtful(now time.Time) bool { return c.health.Doubtful(now) }
 
 // checkPause detects that this process was not running when its earliest timer was due. It then
@@ -158,8 +157,8 @@ func (c *Core) checkPause(now time.Time) {
 }
 
 // catchUp shortens the waits that an overload has made long, if the overload has just ended. A
-// suspect whose last ping (finalProbe) has a long timeout is pinged again, now that this node can
-// read the answer.
+// suspect whose final probe has a long timeout is pinged again, now that this node can read the
+// answer.
 func (c *Core) catchUp(now time.Time) {
 	recovered := c.health.TakeRecovery()
 	if !recovered {

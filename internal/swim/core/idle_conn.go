@@ -10,9 +10,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// This file maintains the idle TCP connections for fast crash detection (Config.Wires). When a
-// process dies, its kernel closes its connections, so the other ends learn of the crash at once,
-// without waiting for probes and a suspicion timeout.
+// This file maintains the crash-detection connections (Config.Wires), which are idle TCP
+// connections. When a process dies, its kernel closes its connections, so the other ends learn of
+// the crash at once, without waiting for probes and a suspicion timeout.
 //
 // The members form a ring in the order of their ranks, which are hashes of their names. Each member
 // connects to the next Params.Wires members. With two, each member has four neighbours, as c has
@@ -97,7 +97,7 @@ const (
 )
 
 // neighbours appends to dst up to n members that follow or precede this node in the order of name
-// hashes. It skips members that are gone, may be forged, or accept no idle connections.
+// hashes. It skips members that are gone, are unverified, or accept no idle connections.
 func (c *Core) neighbours(dst []*member, now time.Time, direction, n int) []*member {
 	self := c.table.Position(c.self)
 	size := c.table.Len()

@@ -44,8 +44,8 @@ func (c *Core) handleLossReport(now time.Time, from *swim.Endpoint, ping *wire.P
 		return
 	}
 	m := c.table.Named(r.Node)
-	// Ignore a report about a member that is unknown, has left, or may be forged and have a third
-	// party's address.
+	// Ignore a report about a member that is unknown, has left, or is unverified and may have a
+	// third party's address.
 	if m == nil || m.State() == swim.Left || !c.isVerified(now, m) {
 		c.dropped(reason.UnknownParties)
 		return

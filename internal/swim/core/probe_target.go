@@ -44,8 +44,8 @@ func (c *Core) probeRound(now, due time.Time) {
 		c.startProbeWithGrace(now, m, c.health.Grace(now.Sub(due)))
 		c.roundsProbe = detailsOf(m).probe
 		if !c.isVerified(now, m) {
-			// m may be forged, so also probe a member that is known to be real. Otherwise forged
-			// members could use up the probes, and crashes would be noticed minutes late.
+			// m is unverified, so also probe a verified member. Otherwise forged members could use
+			// up the probes, and crashes would be noticed minutes late.
 			for _, m := range c.table.Pick(1, c.rng, func(m *member) bool { return c.mayProbe(m) && c.isVerified(now, m) }) {
 				c.startProbe(now, m)
 			}

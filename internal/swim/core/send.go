@@ -127,7 +127,7 @@ func (c *Core) reply(to swim.Endpoint, gossip bool, buf []byte) {
 
 // mayPiggyback reports whether a reply to m may carry gossip, and if so records that it does. m may
 // be nil. Each update is sent a limited number of times, and forged pings must not use these up. So
-// only other members that are known to be real and not gone get gossip. Each gets it once per half
+// only other members that are verified and not gone get gossip. Each gets it once per half
 // ProbeInterval, unless there is a newer update.
 func (c *Core) mayPiggyback(now time.Time, m *member) bool {
 	isOtherMember := m != nil && m != c.self && !m.Gone()

@@ -33,7 +33,7 @@ func (c *Core) reap(now time.Time) {
 			c.dropUpdate(m) // the queued update points to m, which is never reused
 			c.gate.MemberRemoved()
 			c.endOldAddressCheck(m)
-			if !detailsOf(m).unverified { // remember the removal only if m is known to be real
+			if !detailsOf(m).unverified { // remember the removal only if m is verified
 				c.reconcile.AddTombstone(now, m.Name(), m.Incarnation())
 			}
 			c.setUnverified(m, false)

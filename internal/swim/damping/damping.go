@@ -1,6 +1,6 @@
-// Package damping protects programs from a flapping member, one that keeps failing and returning.
-// After its return such a member is held: hidden from users until it has stayed alive for some
-// time, which grows with each failure.
+// Package damping implements flap damping. It protects programs from a flapping member, one that
+// keeps failing and returning. After its return such a member is held: hidden from users until it
+// has stayed alive for some time, which grows with each failure.
 //
 //	shown      ■■■■■■     ■■■■■■     ■■■■■■                            ■■■■■■
 //	alive      ■■■■■■     ■■■■■■     ■■■■■■     ▒▒▒▒▒▒     ▒▒▒▒▒▒▒▒▒▒▒▒▒■■■■■

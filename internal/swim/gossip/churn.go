@@ -8,7 +8,7 @@ import (
 
 // Normally gossip is rate-limited by rounds (one packet to each of GossipNodes members), and each
 // update takes two. A few changes a second would exhaust that limit with packets that are nearly
-// empty. So during such churn a node is "under load", and gossips updates by other rules:
+// empty. So during such high churn a node gossips updates by other rules:
 //
 //   - Each class of updates has its own queue.
 //   - Joins and metadata changes are sent less often, and in a short encoding to members that have
@@ -18,7 +18,7 @@ import (
 //
 // The broadcasts of the Delegate keep their own rounds and their own rate limit.
 
-// churn is the state of gossip during heavy churn.
+// churn is the state of gossip during high churn.
 type churn struct {
 	last             time.Time // when the last round was sent
 	packetsBusyUntil time.Time // limits packets: each round adds GossipInterval/churnRounds
@@ -27,33 +27,33 @@ type churn struct {
 	full             bool      // the last packet had no room for all updates
 
 	counted  time.Time // when the members with FlagShort were last counted
-	repaired bool      // 99 % of the members have announced FlagShort
+	repaired bool      // 99 % have it, so extra push/pulls repair what gossip misses
 }
 
 const (
-	// churnBegins is the threshold for heavy churn, in GossipIntervals. Both the gossip rate
-	// limiter and Pacer.changes must be that far ahead of the clock. The normal rules then already
-	// delay new updates by an eighth of an interval.
+	// churnBegins is the threshold for high churn, in GossipIntervals. Both the gossip rate limiter
+	// and Pacer.changes must be that far ahead of the clock. The normal rules then already delay
+	// new updates by an eighth of an interval.
 	churnBegins = freshBurst / 2
 
 	// changeWeight is how many GossipIntervals each change of a member adds to the churn measure
-	// Pacer.changes, which is capped at twice churnBegins. By default, heavy churn thus needs over
+	// Pacer.changes, which is capped at twice churnBegins. By default, high churn thus needs over
 	// 2.5 changes a second, and ends up to 6.4 s after the last.
 	changeWeight = 2
 
-	// churnBurst is how many rounds of full packets may be sent in a burst during heavy churn. It
+	// churnBurst is how many rounds of full packets may be sent in a burst during high churn. It
 	// exceeds Burst, because that may be used up when the churn is detected. The 16 extra rounds
 	// can send a short update about each of some 300 members six times.
 	churnBurst = Burst + 16
 
-	// During heavy churn, gossip rounds are at least churnGapPercent percent of GossipInterval
+	// During high churn, gossip rounds are at least churnGapPercent percent of GossipInterval
 	// apart: 100 packets a second by default. Suspect messages and full packets do not wait that
 	// long. They are limited to churnRounds rounds per interval, after the first Burst rounds.
 	churnGapPercent = 15
 	gapMembers      = 200 // with n members, rounds are gapMembers/n - 0.05 intervals apart
 	churnRounds     = 8
 
-	// CutTransmits is how often a join or a metadata change is sent during heavy churn, if members
+	// CutTransmits is how often a join or a metadata change is sent during high churn, if members
 	// that miss it will get it by push/pull. In a test with 1,000 members and 5 % packet loss, six
 	// times sufficed for all of 2,000 updates.
 	CutTransmits = 6
@@ -67,11 +67,11 @@ const (
 	recountInterval = 10 * time.Second
 )
 
-// InHighChurn reports whether this node gossips by the rules for heavy churn.
+// InHighChurn reports whether this node gossips by the rules for high churn.
 func (p *Pacer) InHighChurn() bool { return p.churn != nil }
 
 // Changed counts a change of a member. It reports whether changes have just become so frequent that
-// the rules for heavy churn begin to apply.
+// the rules for high churn begin to apply.
 func (p *Pacer) Changed(now time.Time) (begins bool) {
 	interval := p.params.GossipInterval
 	at := now.Sub(p.table.Epoch())
@@ -89,7 +89,7 @@ func (p *Pacer) Changed(now time.Time) (begins bool) {
 	return true
 }
 
-// ChurnEnds leaves the rules for heavy churn if they no longer apply, and reports whether it has.
+// ChurnEnds leaves the rules for high churn if they no longer apply, and reports whether it has.
 // That happens when the changes have stopped and the gossip rate limiter has recovered, or when
 // allowsChurnRules is false.
 func (p *Pacer) ChurnEnds(now time.Time) bool {
@@ -106,22 +106,22 @@ func (p *Pacer) ChurnEnds(now time.Time) bool {
 	return true
 }
 
-// allowsChurnRules reports whether the settings and the cluster size allow the rules for heavy
-// churn.
+// allowsChurnRules reports whether the settings and the cluster size allow the rules for
+// high churn.
 func (p *Pacer) allowsChurnRules() bool {
 	gossips := p.params.GossipInterval > 0 && p.params.GossipNodes > 0
 	return gossips && p.params.Has(swim.MechEagerGossip) && p.table.Len() > swim.FewMembers
 }
 
 // churnGap returns the time between two gossip rounds with new joins or metadata changes, during
-// heavy churn. In a larger cluster an update needs more rounds, so the time is shorter. It is a
+// high churn. In a larger cluster an update needs more rounds, so the time is shorter. It is a
 // whole GossipInterval up to 190 members, and shortest from 1,000 on.
 func (p *Pacer) churnGap() time.Duration {
 	percent := min(100, max(churnGapPercent, 100*gapMembers/float64(max(1, p.table.Live()))-5))
 	return time.Duration(float64(p.params.GossipInterval) * percent / 100)
 }
 
-// CutLimit returns how often a join or a metadata change is sent during heavy churn: CutTransmits,
+// CutLimit returns how often a join or a metadata change is sent during high churn: CutTransmits,
 // or more if RetransmitMult is above its default of 4.
 func (p *Pacer) CutLimit() int {
 	return max(CutTransmits, p.params.RetransmitMult+p.params.RetransmitMult/2)
@@ -132,20 +132,20 @@ func (p *Pacer) CutLimit() int {
 func (p *Pacer) RecountIsDue(now time.Time) bool { return now.Sub(p.churn.counted) >= recountInterval }
 
 // Recounted records others, the number of alive or suspect members that run no extra push/pulls
-// during heavy churn (they lack FlagShort).
+// during high churn (they lack FlagShort).
 func (p *Pacer) Recounted(now time.Time, others int) {
 	p.churn.counted = now
 	p.churn.repaired = 100*others <= p.table.Live()
 }
 
-// Repaired reports whether nearly all members run extra push/pulls during heavy churn, and so get
+// Repaired reports whether nearly all members run extra push/pulls during high churn, and so get
 // the updates that gossip fails to bring them.
 func (p *Pacer) Repaired() bool { return p.churn.repaired && p.params.PushPullInterval > 0 }
 
-// ChurnPacketFull reports whether the last packet during heavy churn had no room for all updates.
+// ChurnPacketFull reports whether the last packet during high churn had no room for all updates.
 func (p *Pacer) ChurnPacketFull() bool { return p.churn.full }
 
-// ChurnStep helps to choose the target of the next packet during heavy churn. The target depends on
+// ChurnStep helps to choose the target of the next packet during high churn. The target depends on
 // how often the packet's updates have been sent (pattern.go). ChurnStep returns the count to
 // assume:
 //
@@ -163,7 +163,7 @@ func (p *Pacer) ChurnStep() (sent int, ok bool) {
 	return 1 + l.step, true
 }
 
-// SentInChurn counts a gossip round of that many bytes against the rate limits for heavy churn.
+// SentInChurn counts a gossip round of that many bytes against the rate limits for high churn.
 func (p *Pacer) SentInChurn(now time.Time, bytes int) {
 	l, interval := p.churn, p.params.GossipInterval
 	l.last = now

@@ -4,8 +4,8 @@
 //
 // An update is an alive, suspect or dead message about one member. A round is one packet to each of
 // GossipNodes members. The budget is one round per GossipInterval, and a quiet node saves it up for
-// a burst. A node is under load during heavy churn, and other rules apply then. Broadcasts are the
-// messages of the Delegate, which have a separate budget.
+// a burst. During high churn other rules apply. Broadcasts are the messages of the Delegate, which
+// have a separate budget.
 //
 //	next_round, pacer_*      when the next round is due
 //	round                    what a round may carry
@@ -36,7 +36,7 @@ type Pacer struct {
 	forwardQueues *[transmit.ForwardQueues]forwardQueue // nil until broadcasts are first forwarded
 	forwardAcks   []uint32
 	congestion    congestion
-	churn         *churn // nil except during heavy churn
+	churn         *churn // nil except during high churn
 	// changes measures churn, like a leaky bucket: each change of a member moves this time further
 	// ahead of the clock. It is counted from the table's epoch.
 	changes time.Duration
@@ -46,7 +46,7 @@ type Pacer struct {
 func NewPacer(p *swim.Params, members *table.Summary) Pacer { return Pacer{params: p, table: members} }
 
 // Next returns when to gossip the waiting updates. own means that one of them is about this node.
-// During heavy churn, use NextInChurn.
+// During high churn, use NextInChurn.
 func (p *Pacer) Next(now time.Time, own bool) time.Time {
 	due := p.updates.nextTick(now, p.params.GossipInterval)
 	if p.params.Has(swim.MechEagerGossip) {
@@ -80,7 +80,7 @@ func (p *Pacer) Gather(now time.Time, wait time.Duration) (until time.Time) {
 	return p.updates.gatherUntil
 }
 
-// NextInChurn returns when to gossip the waiting updates during heavy churn. unsentSuspicion means
+// NextInChurn returns when to gossip the waiting updates during high churn. unsentSuspicion means
 // that a suspect message, a refutation or an update about this node has not been sent even once.
 func (p *Pacer) NextInChurn(now time.Time, own, unsentSuspicion bool) time.Time {
 	l, interval := p.churn, p.params.GossipInterval

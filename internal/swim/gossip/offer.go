@@ -9,9 +9,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Gossip delivers each update to each member several times. During heavy churn that is too
-// expensive for large metadata. So gossip then carries only an offer: a member's name and
-// incarnation. A receiver that lacks this member's record requests it:
+// Gossip delivers each update to each member several times. During high churn that is too expensive
+// for large metadata. So gossip then carries only an offer: a member's name and incarnation. A
+// receiver that lacks this member's record requests it:
 //
 //	── offer: names and incarnations ──►
 //	◄───────────── request ─────────────

@@ -27,7 +27,7 @@ import (
 // updates must not wait for them. So a round with other updates is urgent, and is limited by a
 // second budget.
 //
-// churn.go has the rules for heavy churn, and userPacer those for the broadcasts of the Delegate.
+// churn.go has the rules for high churn, and userPacer those for the broadcasts of the Delegate.
 type updatePacer struct {
 	last            time.Time // when the last round was sent
 	busyUntil       time.Time // rate limiter: each round moves it a GossipInterval ahead

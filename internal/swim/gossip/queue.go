@@ -8,7 +8,7 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-// The classes of updates, most urgent first. During heavy churn each has its own queue; otherwise
+// The classes of updates, most urgent first. During high churn each has its own queue; otherwise
 // all share one.
 const (
 	Suspicion table.Class = iota // suspect messages, refutations, updates about this node
@@ -40,9 +40,9 @@ func FirstClass(rng *rand.Rand) table.Class {
 // each member's entry, so that a newer update can replace an older one, and calls Free for each
 // entry that has left the queue.
 type Queue struct {
-	queue       transmit.Queue[table.Update]   // all updates; in heavy churn only Suspicion
-	later       []transmit.Queue[table.Update] // the other classes, in heavy churn; else nil
-	offers      *Offers                        // nil except during heavy churn
+	queue       transmit.Queue[table.Update]   // all updates; in high churn only Suspicion
+	later       []transmit.Queue[table.Update] // the other classes, in high churn; else nil
+	offers      *Offers                        // nil except during high churn
 	free        *transmit.Entry[table.Update]  // unused entries, chained by Next
 	made        int                            // allocated entries, queued or free
 	ticketEntry *transmit.Entry[table.Update]  // the update that a caller waits for, or nil
@@ -59,10 +59,10 @@ func (q *Queue) Of(class table.Class) *transmit.Queue[table.Update] {
 }
 
 // Offers returns the list of records that this node has offered to send on request. It is nil
-// except during heavy churn.
+// except during high churn.
 func (q *Queue) Offers() *Offers { return q.offers }
 
-// Divide gives each class of updates its own queue when heavy churn begins. It returns all entries.
+// Divide gives each class of updates its own queue when high churn begins. It returns all entries.
 func (q *Queue) Divide() []*transmit.Entry[table.Update] {
 	q.later = make([]transmit.Queue[table.Update], classes-1)
 	q.offers = new(Offers)
@@ -73,7 +73,7 @@ func (q *Queue) Divide() []*transmit.Entry[table.Update] {
 	return all
 }
 
-// Unite moves all updates back into one queue when heavy churn ends.
+// Unite moves all updates back into one queue when high churn ends.
 func (q *Queue) Unite() {
 	for i := range q.later {
 		for _, e := range q.later[i].All() {

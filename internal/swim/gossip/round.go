@@ -17,7 +17,7 @@ type Round struct {
 }
 
 // Begin starts a gossip round with the given number of packets. It decides what they carry, and
-// counts them against the rate limits. waiting is the number of queued updates. During heavy churn,
+// counts them against the rate limits. waiting is the number of queued updates. During high churn,
 // updates are sent separately, and this round carries only the program's broadcasts.
 func (p *Pacer) Begin(now time.Time, packets, waiting int) Round {
 	interval, userFresh := p.params.GossipInterval, p.user.fresh

@@ -7,10 +7,10 @@ import (
 )
 
 // A node with a bad network that still receives some messages would suspect one healthy member
-// after another. To prevent that, it becomes Doubtful: it distrusts its own probes, and rate-limits
-// its suspect messages. There are two causes: consecutive probes fail, whatever their target (an
-// ack clears this), or consecutive suspects of this node refute (the death of one clears this).
-// Suspect messages from other members are handled as usual.
+// after another. To prevent that, it becomes Doubtful (degraded local health): it distrusts its own
+// probes, and rate-limits its suspect messages. There are two causes: consecutive probes fail,
+// whatever their target (an ack clears this), or consecutive suspects of this node refute (the
+// death of one clears this). Suspect messages from other members are handled as usual.
 //
 //	probes       ✓✗✗✗✗✗✗✗✗✗✗✗✗✗✗✗✗…
 //	suspicions     !!!!!!       !       !      one per rateLimitIntervals, for maxDoubtfulTime
@@ -18,33 +18,33 @@ import (
 // A mass failure alone does not make a node Doubtful. When a fifth of a cluster crashes, four of
 // five probes still succeed, and in one half of a partition one of two does.
 const (
-	// A node starts to distrust its own probes after doubtfulAfterFailures of them fail in a row.
-	// It also does after doubtfulAfterRefutations members in a row refute its suspicions, the last
-	// within refutationWindow.
+	// A node becomes doubtful after doubtfulAfterFailures of them fail in a row. It also does after
+	// doubtfulAfterRefutations members in a row refute its suspicions, the last within
+	// refutationWindow.
 	doubtfulAfterFailures    = 7
 	doubtfulAfterRefutations = 3
 	refutationWindow         = time.Minute
 
-	// A node that distrusts its own probes suspects only one member per rateLimitIntervals probe
-	// intervals. That ends after maxDoubtfulTime, because the other members may really be gone.
+	// A doubtful node suspects only one member per rateLimitIntervals probe intervals. That ends
+	// after maxDoubtfulTime, because the other members may really be gone.
 	rateLimitIntervals = 8
 	maxDoubtfulTime    = time.Minute
 )
 
-// outcomes tracks failed probes and refuted suspicions, to decide whether this node should distrust
-// its own probes.
+// outcomes tracks failed probes and refuted suspicions, to decide whether this node should become
+// doubtful.
 type outcomes struct {
 	failed        int // probes that have failed since the last ack
 	refutations   int // this node's suspicions that were refuted in a row
 	lastRefuted   time.Time
 	lastRefuter   any       // the member that refuted last; used only for equality
 	anyRefuted    time.Time // when a suspicion was last refuted, no matter who had raised it
-	doubtfulSince time.Time // since when this node distrusts its probes, or zero
+	doubtfulSince time.Time // since when this node is doubtful, or zero
 	lastAllowed   time.Time // when AllowSuspicion last returned true
 }
 
 // thresholdReached reports whether enough probes have failed, or enough suspicions were refuted,
-// for this node to distrust its own probes.
+// for this node to become doubtful.
 func (d *outcomes) thresholdReached(now time.Time) bool {
 	oftenRefuted := d.refutations >= doubtfulAfterRefutations && now.Sub(d.lastRefuted) < refutationWindow
 	return d.failed >= doubtfulAfterFailures || oftenRefuted
@@ -58,9 +58,9 @@ func (h *Health) ProbeAnswered() { h.outcomes.failed, h.overload.pauses = 0, 0 }
 // Failures returns how many probes have failed since the last ack.
 func (h *Health) Failures() int { return h.outcomes.failed }
 
-// UpdateDoubtful is called after a failed probe. It reports whether this node distrusts its own
-// probes. If so, the caller must ask AllowSuspicion before it suspects the target. begins is true
-// if the distrust has just begun.
+// UpdateDoubtful is called after a failed probe. It reports whether this node is doubtful. If so,
+// the caller must ask AllowSuspicion before it suspects the target. begins is true if it has just
+// become so.
 func (h *Health) UpdateDoubtful(now time.Time) (doubtful, begins bool) {
 	d := &h.outcomes
 	if !h.p.Has(swim.MechDoubtful) || h.Isolated() {
@@ -77,8 +77,8 @@ func (h *Health) UpdateDoubtful(now time.Time) (doubtful, begins bool) {
 	return true, begins
 }
 
-// AllowSuspicion reports whether a node that distrusts its own probes may send a suspect message
-// now. If so, it counts the message against the rate limit.
+// AllowSuspicion reports whether a doubtful node may send a suspect message now. If so, it counts
+// the message against the rate limit.
 func (h *Health) AllowSuspicion(now time.Time) bool {
 	d := &h.outcomes
 	may := now.Sub(d.doubtfulSince) > maxDoubtfulTime || now.Sub(d.lastAllowed) >= rateLimitIntervals*h.p.ProbeInterval
@@ -103,7 +103,7 @@ func (h *Health) OwnSuspicionRefuted(now time.Time, member any) {
 // AnySuspicionRefuted records that a suspect has refuted, whichever member had suspected it.
 func (h *Health) AnySuspicionRefuted(now time.Time) { h.outcomes.anyRefuted = now }
 
-// Doubtful reports whether this node distrusts its own probes and rate-limits its suspect messages.
+// Doubtful reports whether this node is doubtful, and so rate-limits its suspect messages.
 func (h *Health) Doubtful(now time.Time) bool {
 	if !h.p.Has(swim.MechDoubtful) || !h.outcomes.thresholdReached(now) {
 		return false

@@ -5,13 +5,14 @@
 // The clearest sign is isolation. A node whose own network has failed sees every probe fail, just
 // as if all other members had crashed. Plain SWIM would declare them all dead. So a node that
 // receives nothing at all first assumes that the fault is its own, and declares nobody dead until a
-// timeout expires. isolation.go has the rules.
+// timeout expires. isolation.go has the rules. The manual calls this state "local isolation", and
+// it calls a node that is Doubtful one with "degraded local health".
 //
 // The list below gives each condition's cause, its effects, and the latest point at which they end.
 // Times are for the LAN settings, and these terms are used:
 //   - The shortest and the longest timeout are those of a suspicion: 4 and 24 s with 10 members, 12
 //     and 72 s with 1,000.
-//   - A final probe is the last ping before a member is declared dead.
+//   - A final probe pings a suspect once more before it is declared dead.
 //   - A crash check pings a member whose crash-detection connection has broken.
 //   - A pause is a time in which this process did not run.
 //   - Recovery takes three acks in a row within 333 ms each, with no pause between them. After an

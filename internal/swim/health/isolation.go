@@ -6,7 +6,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// This file keeps a node whose own network has failed from declaring the whole cluster dead.
+// This file handles local isolation: it keeps a node whose own network has failed from declaring
+// the whole cluster dead.
 //
 // When one member crashes, the prober still receives messages: the peers that it asks for indirect
 // pings answer with nacks. If a probe fails and nothing at all has arrived since it started, the
@@ -48,8 +49,8 @@ type reception struct {
 // message has arrived since.
 func (h *Health) Isolated() bool { return !h.isolatedSince.IsZero() }
 
-// RecentlyIsolated reports whether this node is cut off from all members, or probably just was. The
-// sign of the latter is a high health score: at least what two probes without any ack or nack add.
+// RecentlyIsolated reports whether this node is isolated, or probably just was. The sign of the
+// latter is a high health score: at least what two probes without any ack or nack add.
 func (h *Health) RecentlyIsolated() bool {
 	return h.Isolated() || h.score >= max(1, 2*h.p.IndirectChecks)
 }
@@ -60,8 +61,8 @@ func (h *Health) LastMessageWasStreamAck() bool {
 	return !h.lastStream.IsZero() && h.lastStream.Equal(h.lastReceived)
 }
 
-// IsolatedSince returns since when this node has been cut off from all members, or zero. That is
-// the start of the first probe during which nothing arrived.
+// IsolatedSince returns since when this node has been isolated, or zero. That is the start of the
+// first probe during which nothing arrived.
 func (h *Health) IsolatedSince() time.Time { return h.isolatedSince }
 
 // Silence returns the time since the last message arrived, or zero before the first message.
@@ -80,8 +81,8 @@ func (h *Health) FailingFor(now time.Time) time.Duration {
 	return now.Sub(h.lastAnswer)
 }
 
-// Received records the arrival of any message, which shows that this node is not cut off. If it was
-// until now, Received returns for how long.
+// Received records the arrival of any message, which shows that this node is not isolated. If it
+// was until now, Received returns for how long.
 func (h *Health) Received(now time.Time) (isolatedFor time.Duration, wasIsolated bool) {
 	h.lastReceived = now
 	wasIsolated = h.Isolated()

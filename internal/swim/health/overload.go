@@ -52,14 +52,14 @@ type sentPing struct {
 }
 
 const (
-	maxLag       = 6  // upper limit of the round-trip estimate (lag), in probe intervals
+	maxLag       = 6  // upper limit of the lag, in probe intervals
 	firstSamples = 10 // probes that a node needs to tell a slow link from CPU starvation
 	recoveryAcks = 3  // timely acks in a row that end an overload
 	maxRestarts  = 8  // how often process pauses may restart probes without any ack
 	skipCycle    = 3  // a struggling node starts only one probe in this many intervals
 
-	lagFallDivisor = 4 // one sample lowers the round-trip estimate by at most a quarter
-	suspectSlowing = 4 // the round-trip estimate falls this much slower during a suspicion
+	lagFallDivisor = 4 // one sample lowers the lag by at most a quarter
+	suspectSlowing = 4 // the lag falls this much slower during a suspicion
 	indirectSteps  = 4 // hops of an indirect ping and its ack
 )
 
@@ -82,8 +82,8 @@ func (h *Health) ObserveLag(d time.Duration) {
 }
 
 // ObserveAck records the round-trip time of a direct ack. expected means that the sender usually
-// takes that long. Such an ack does not raise the round-trip estimate, because one distant member
-// must not delay the probes of others.
+// takes that long. Such an ack does not raise the lag, because one distant member must not delay
+// the probes of others.
 //
 // recoveryAcks timely acks in a row, with no process pause between them, end an overload at once.
 // Waiting for the estimate to decay would take minutes, because an overloaded node probes rarely.
@@ -122,8 +122,8 @@ func (h *Health) TakeRecovery() bool {
 // pausing would never suspect a silent member.
 func (h *Health) ProbeRestartsExhausted() bool { return h.overload.pauses > maxRestarts }
 
-// ObserveNoAck lowers the round-trip estimate after a probe without an ack. Such probes do not show
-// that an overload is over, so it does that at most once per BackOff.
+// ObserveNoAck lowers the lag after a probe without an ack. Such probes do not show that an
+// overload is over, so it does that at most once per BackOff.
 func (h *Health) ObserveNoAck(now time.Time) {
 	if now.Sub(h.overload.lowered) >= h.BackOff() {
 		h.overload.lowered = now
@@ -131,7 +131,7 @@ func (h *Health) ObserveNoAck(now time.Time) {
 	}
 }
 
-// timelyLag returns the highest round-trip estimate at which this node is not Overloaded.
+// timelyLag returns the highest lag at which this node is not Overloaded.
 func (h *Health) timelyLag() time.Duration { return h.p.ProbeTimeout * 2 / 3 }
 
 // LagTimeout returns how long an ack may take before it is late, judging by recent round trips.

@@ -9,10 +9,11 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// A delta sync is a push/pull that carries only the members in which two views differ, so its cost
-// does not grow with the cluster. A view is a node's set of alive and suspect members. The listener
-// sends symbols, the cells of a sketch of its view (package sketch), from which the dialer decodes
-// the difference. Each message is a push/pull message with a wire.Sync in its header:
+// A delta sync (the manual's anti-entropy sync) is a push/pull that carries only the members in
+// which two views differ, so its cost does not grow with the cluster. A view is a node's set of
+// alive and suspect members. The listener sends symbols, the cells of a sketch of its view (package
+// sketch), from which the dialer decodes the difference. Each message is a push/pull message with a
+// wire.Sync in its header:
 //
 //	dialer                                   listener
 //	hello: hash of my view ────────────────►

@@ -39,7 +39,7 @@ type Update struct {
 	Class        Class
 }
 
-// Class is the priority of an update during heavy churn. Package gossip has the values.
+// Class is the priority of an update during high churn. Package gossip has the values.
 type Class uint8
 
 // Record returns the member's current record. A record is never modified: each change replaces it.

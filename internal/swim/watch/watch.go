@@ -105,8 +105,7 @@ func (h *Heartbeat[T]) Pings() []Ping { return h.pings }
 func (h *Heartbeat[T]) Forget(n int) { h.pings = slices.Delete(h.pings, 0, n) }
 
 // PingIsDue reports whether it is time to ping the watched member, and if so starts the next
-// interval. members is the number of members known to be real. The caller must call Evaluate
-// afterwards.
+// interval. members is the number of verified members. The caller must call Evaluate afterwards.
 func (h *Heartbeat[T]) PingIsDue(now time.Time, members int) (due bool) {
 	h.excused = now.Sub(h.answered) - h.silence(now)
 	h.setInterval(now, members)
