@@ -30,7 +30,8 @@ type Request struct {
 	roster []uint32  // the members' hashes, in the order of a row's answer
 }
 
-// fetch is the progress of reading one member's log.
+// fetch is the progress of reading one member's log. The map keeps up with the log by asking for
+// its tail, which is the probes that the member has recorded since the last such request.
 type fetch struct {
 	cursor       uint64
 	nextTail     time.Time

@@ -16,7 +16,8 @@ const MaxPlaces = 1280
 // ErrTooLarge is the error of a View with more than MaxPlaces rows.
 var ErrTooLarge = errors.New("too many members for one matrix; show groups, and open only some of them")
 
-// Place is a group or a member. In a Series the zero value is the whole cluster.
+// Place is a part of the cluster that the map shows or blames: a group or a member. In a Series the
+// zero value is the whole cluster.
 type Place struct {
 	Group  string `json:"group"`
 	Member string `json:"member,omitempty"` // empty for the whole group

@@ -15,7 +15,8 @@ import (
 // The expiry warning for a short-lived certificate begins in the last third or sixth of its
 // lifetime.
 const (
-	// endingDivisor applies to a certificate that the program cannot renew.
+	// If the program cannot renew its certificate, the warning begins when 1/endingDivisor of the
+	// lifetime is left.
 	endingDivisor = 3
 
 	// overdueDivisor applies to a certificate that the program can renew. Programs renew when a

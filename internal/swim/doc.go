@@ -1,7 +1,8 @@
 // Package swim defines the types that the shell, the state machine and its parts exchange. It holds
-// no state of a node. The shell is package memberlist, which has the goroutines, locks, clocks and
-// sockets. The state machine is package core below this one. Begin there: its comment lists the
-// other packages.
+// no state of a node. The shell is package memberlist with the packages in internal/shell, which
+// have the goroutines, locks, clocks and sockets. The state machine is package core below this one.
+// Begin there: its comment lists the other packages. A step is what the shell gives the core under
+// its lock at one time, together with the Effects that result.
 //
 //	node, versions, roster   a member, what it announces, and the list that users see
 //	params, timeouts         the settings, and the times that follow from them

@@ -24,7 +24,8 @@ const (
 
 	FlagSeal2 = 1  // the member asks for encryption version 2
 	FlagWires = 32 // the member accepts crash-detection connections
-	// FlagShort: the member reads short records, and runs extra push/pulls under high churn.
+	// FlagShort announces two abilities for high churn. The member reads short records (compact
+	// alive messages), and it runs extra push/pulls, which repair what gossip has missed.
 	FlagShort   = wire.FlagShort
 	FlagChannel = 128 // the member has opened a channel, and reads wire.TypeLayer
 

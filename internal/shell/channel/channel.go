@@ -44,7 +44,7 @@ type Slot struct {
 	Report  *report.Reporter
 	Life    *life.Life
 
-	open atomic.Pointer[Channel] // changes only in a step, together with swim.FlagChannel
+	open atomic.Pointer[Channel] // changes only in a driver step, with swim.FlagChannel
 }
 
 // Channel is an open channel, from Open to Close. It runs goroutines only while messages wait.

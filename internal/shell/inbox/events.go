@@ -32,9 +32,9 @@ type eventQueue struct {
 	subscriptions []*subscription
 }
 
-// Notices queues the notices of one step. The caller must hold the driver's lock, so that
-// the order of events is the order of decisions. Notices reports whether the caller
-// must call Deliver after it has unlocked.
+// Notices queues the notices of one step of the driver. The caller must hold the driver's lock, so
+// that the order of events is the order of decisions. Notices reports whether the caller must call
+// Deliver after it has unlocked.
 func (b *Inbox) Notices(notices []swim.Notice) (start bool) {
 	if len(notices) == 0 {
 		return false

@@ -3,7 +3,9 @@
 //
 // A notice is a change that the protocol has decided. Most notices become events, such as
 // NotifyJoin. To publish a notice is to apply it to the list. User data is what the programs of
-// other nodes send: messages, and the user states of push/pulls.
+// other nodes send: messages, and the user states of push/pulls. A held call is a call of the
+// program that a layer, such as package broadcast, has deferred until it is its turn among the user
+// messages.
 package inbox
 
 import (

@@ -30,8 +30,8 @@ type Startup struct {
 	allowed  atomic.Bool // AllowMessages was called; messages.Err would take a lock
 }
 
-// NewStartup returns a period that has not begun. expired is called if the period runs for its
-// whole duration.
+// NewStartup returns a grace period that has not begun. expired is called if the period runs for
+// its whole duration.
 func NewStartup(l *life.Life, duration func() time.Duration, expired func()) *Startup {
 	s := &Startup{life: l, duration: duration, expired: expired}
 	s.period, s.end = context.WithCancel(l.Context())
@@ -39,8 +39,8 @@ func NewStartup(l *life.Life, duration func() time.Duration, expired func()) *St
 	return s
 }
 
-// begin starts the period, once. Its goroutine ends with the period, and so with Shutdown at the
-// latest.
+// begin starts the grace period, once. Its goroutine ends with the period, and so with Shutdown at
+// the latest.
 func (s *Startup) begin() {
 	s.once.Do(func() {
 		d := s.duration()
@@ -58,27 +58,27 @@ func (s *Startup) begin() {
 	})
 }
 
-// End ends the period, or keeps it from beginning. GossipSoon, Leave and a change of metadata call
-// it early.
+// End ends the grace period, or keeps it from beginning. GossipSoon, Leave and a change of metadata
+// call it early.
 func (s *Startup) End() {
 	s.once.Do(func() {})
 	s.running.Store(false)
 	s.end()
 }
 
-// Running reports whether the period has begun and not ended.
+// Running reports whether the grace period has begun and not ended.
 func (s *Startup) Running() bool { return s.running.Load() }
 
-// AwaitStartup waits while the period runs, if there is a Delegate.
+// AwaitStartup waits while the grace period runs, if there is a Delegate.
 func (b *Inbox) AwaitStartup() {
 	if b.Startup.Running() && b.program.HasDelegate() {
 		<-b.Startup.period.Done()
 	}
 }
 
-// AllowMessages ends the period for NotifyMsg only. It is called for a packet with just one user
-// message, which may come from SendBestEffort: hashicorp/memberlist delivers that at once too. It
-// is also called if waiting messages would otherwise be dropped, or overtaken by a leave event.
+// AllowMessages ends the grace period for NotifyMsg only. It is called for a packet with just one
+// user message, which may come from SendBestEffort: hashicorp/memberlist delivers that at once too.
+// It is also called if waiting messages would otherwise be dropped, or overtaken by a leave event.
 func (s *Startup) AllowMessages() {
 	if !s.allowed.Load() {
 		s.allowed.Store(true)

@@ -9,6 +9,9 @@
 //	outbox.go  packets that wait for a custom transport
 //	missed.go  broadcasts that a member has missed while a write was blocked
 //	recent.go  which user messages are new
+//
+// A step is one input to the protocol under the lock of package driver, together with the effects
+// that follow from it.
 package packet
 
 import (

@@ -226,8 +226,8 @@ func (s *Remote) batches(last bool, f func(states []wire.NodeState) bool) {
 	}
 }
 
-// StateBatch is how many node states are handled in one step. Such a step holds the driver's lock
-// for a fraction of a millisecond, and its memory does not grow with the table.
+// StateBatch is how many node states are handled in one step of the driver. Such a step holds the
+// driver's lock for a fraction of a millisecond, and its memory does not grow with the table.
 const StateBatch = 256
 
 var batchPool = sync.Pool{New: func() any { return new([StateBatch]wire.NodeState) }}

@@ -1,5 +1,8 @@
 // Package report turns a node's protocol traces, and the packets, records and streams that it
 // drops, into log lines, metrics and the warnings in Status.
+//
+// A step is one input to the protocol under the lock of package driver, together with the effects
+// that follow from it.
 package report
 
 import (

@@ -154,7 +154,8 @@ func (s *Streams) idleConnLoop(ctx context.Context, id swim.DialID, conn net.Con
 		how = swim.ConnLapsed
 	}
 	conn.Close()
-	// Report the end as a worker, because the step may call the Delegate, which may call Shutdown.
+	// Report the end as a worker, because the driver's step may call the Delegate, which may call
+	// Shutdown.
 	return func() { s.idleConnEnded(id, how) }
 }
 

@@ -1,8 +1,8 @@
 // Package core is the protocol of memberlist: SWIM and Lifeguard as one deterministic state
 // machine, without goroutines, locks, clocks or sockets. Package memberlist, which has all of
-// these, is called the shell here. In names, a table is a member list and a stream is a TCP
-// connection. A member is gone if it is dead or has left. Its record is its name, address, versions
-// and metadata, as an alive message carries them.
+// these, is called the shell here. A step is the inputs between two calls of Collect. In names, a
+// table is a member list and a stream is a TCP connection. A member is gone if it is dead or has
+// left. Its record is its name, address, versions and metadata, as an alive message carries them.
 //
 // Files that begin with the same word belong together; read the one with the shortest name first.
 // These files implement the protocol of the papers:

@@ -26,8 +26,10 @@ type churn struct {
 	fresh            bool      // an update was queued after the last packet
 	full             bool      // the last packet had no room for all updates
 
+	// Members that announce swim.FlagShort run extra push/pulls during high churn, which repair
+	// what gossip has missed. If nearly all do, gossip may send updates less often.
 	counted  time.Time // when the members with FlagShort were last counted
-	repaired bool      // 99 % have it, so extra push/pulls repair what gossip misses
+	repaired bool      // 99 % of the members have announced FlagShort
 }
 
 const (

@@ -76,9 +76,12 @@ type Search struct {
 	arrivals []arrival // the oldest first
 	seeds    []seed
 	listed   []netip.AddrPort // the program's list of seeds, from ListSeeds
-	due      time.Time        // when the next ping to a recently lost member is due, or zero
-	olderDue time.Time        // the same for members lost long before the latest ones
-	interval time.Duration    // the last delay between pings, before jitter; 0 after a loss
+
+	// Lost members are pinged on two schedules, so that old losses do not delay the reconnection to
+	// recent ones. swim.SplitLosses says which losses are recent, and which are older.
+	due      time.Time     // when to ping one of the recently lost members, or zero
+	olderDue time.Time     // when to ping one of the members that were lost earlier, or zero
+	interval time.Duration // the last delay between pings, before jitter; 0 after a loss
 	leaving  bool
 }
 

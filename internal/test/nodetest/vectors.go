@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// ReadVectors decodes a file of testdata/wire, for a test in a folder of internal/shell. These files hold bytes that
-// hashicorp/memberlist v0.7.0 (the incumbent) has sent, or was given to see what it does.
+// ReadVectors decodes a file of testdata/wire, for a test in a folder of internal/shell. These
+// files hold test vectors: bytes that hashicorp/memberlist v0.7.0 (the incumbent) has sent, or was
+// given to see what it does.
 func ReadVectors[T any](tb testing.TB, file string) (vectors []T) {
 	tb.Helper()
 	text, err := os.ReadFile("../../../testdata/wire/" + file)

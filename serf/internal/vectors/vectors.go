@@ -12,7 +12,8 @@ import (
 //go:embed vectors.json
 var recorded []byte
 
-// Vector is one recording. Its Kind says which fields it has.
+// Vector is a test vector: one recorded message or trace, with which a test compares this library.
+// Its Kind says which fields it has.
 type Vector struct {
 	Name, Kind, Text        string
 	Hex                     Hex
