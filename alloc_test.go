@@ -241,7 +241,7 @@ func TestFrameTakesNoMoreThanItNeeds(t *testing.T) {
 }
 
 // X48: a node that has lived in a cluster keeps little besides its members. After ten minutes its log of probes is full.
-func TestLivingNodeKeepsLittle(t *testing.T) {
+func TestRunningNodeKeepsLittle(t *testing.T) {
 	testkit.Long(t)
 	if testkit.RaceEnabled {
 		t.Skip("the race detector changes what a node keeps")

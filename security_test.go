@@ -259,7 +259,7 @@ func (c *recordedCluster) forgeSessions(lie func() []byte) {
 }
 
 // Pings and acks still work while sessions are forged. With identities, refutations work too.
-func TestForgedSessionsBuryNobody(t *testing.T) {
+func TestForgedSessionsCauseNoFalseDeath(t *testing.T) {
 	for _, accuses := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newRecordedCluster(t, 4, func(conf *memberlist.Config) {

@@ -19,7 +19,7 @@ func (c *cluster) offerLoad(d time.Duration, senders ...*member) (sent int) {
 	return sent
 }
 
-func TestPaceIsQuickWhileThePeersKeepUp(t *testing.T) {
+func TestRateIsQuickWhileThePeersKeepUp(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	inCluster(t, 4, func(c *cluster) {
@@ -29,7 +29,7 @@ func TestPaceIsQuickWhileThePeersKeepUp(t *testing.T) {
 	})
 }
 
-func TestPaceFollowsTheFullestPeer(t *testing.T) {
+func TestRateFollowsTheFullestPeer(t *testing.T) {
 	for name, row := range map[string]struct {
 		above uint64 // how many bytes more than this node the first peer has queued
 		want  sendRate
@@ -52,7 +52,7 @@ func TestPaceFollowsTheFullestPeer(t *testing.T) {
 	}
 }
 
-func TestQuickPaceNeedsARecentAckOfEachPeer(t *testing.T) {
+func TestQuickRateNeedsARecentAckOfEachPeer(t *testing.T) {
 	c, now := coreThatSent()
 	isQuick := func(at time.Time) bool {
 		c.setRate(at)
@@ -70,7 +70,7 @@ func TestQuickPaceNeedsARecentAckOfEachPeer(t *testing.T) {
 	}
 }
 
-func TestProcessThatWakesLateKeepsTheNormalPace(t *testing.T) {
+func TestProcessThatWakesLateKeepsTheNormalRate(t *testing.T) {
 	for every, want := range map[time.Duration]uint64{
 		4 * time.Millisecond:   200,
 		100 * time.Millisecond: 200,
@@ -90,7 +90,7 @@ func TestProcessThatWakesLateKeepsTheNormalPace(t *testing.T) {
 	}
 }
 
-func TestBusyCPUCausesNoLongBurstAtTheQuickPace(t *testing.T) {
+func TestBusyCPUCausesNoLongBurstAtTheQuickRate(t *testing.T) {
 	for late, most := range map[time.Duration]uint64{5 * time.Millisecond: 5, 20 * time.Millisecond: 8, 90 * time.Millisecond: 22} {
 		c, now := coreThatSent()
 		for c.send(now, make([]byte, 900)) {

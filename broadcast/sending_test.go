@@ -123,7 +123,7 @@ func TestTreePausesAfterABurst(t *testing.T) {
 	}
 }
 
-func TestOwnMessageThatTheTreeDropsHurriesItsBatch(t *testing.T) {
+func TestOwnMessageThatTheTreeDropsExpeditesItsBatch(t *testing.T) {
 	for messages, want := range map[int]uint64{1: 0, 2: 2} {
 		c := coreWithLargeMessages(messages)
 		c.sendAlongTree(start)

@@ -110,7 +110,7 @@ func TestCollectingKeepsToItsRate(t *testing.T) {
 	}
 }
 
-func TestLiarWeighsLittle(t *testing.T) {
+func TestMaliciousMemberWeighsLittle(t *testing.T) {
 	m := mapOf(inZones(2))
 	for now := start; now.Sub(start) < time.Minute; now = now.Add(time.Second) {
 		for _, r := range m.Requests(now) {

@@ -338,7 +338,7 @@ func TestCutIsOneWay(t *testing.T) {
 	})
 }
 
-func TestCutAnyMakesMuteOrDeaf(t *testing.T) {
+func TestCutAnyMakesMuteOrIsolated(t *testing.T) {
 	bubble(t, memberlisttest.Options{}, func(t *testing.T, n *network) {
 		a, b := n.Transport("a"), n.Transport("b")
 		n.Cut("a", memberlisttest.Any)

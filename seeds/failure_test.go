@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
-func TestOneAnswerOfTheSourceRestartsThePatience(t *testing.T) {
+func TestOneAnswerOfTheSourceRestartsTheTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s sourceFailure
 		var problems problem.List

@@ -236,7 +236,7 @@ func (t translated) DialAddressTimeout(_ memberlist.Address, timeout time.Durati
 	return t.Transport.DialAddressTimeout(memberlist.Address{Addr: addressOf(0)}, timeout)
 }
 
-func TestOneLivingSeedAmongManyIsFound(t *testing.T) {
+func TestOneRunningSeedAmongManyIsFound(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start(0)
 		list := w.start(1)

@@ -120,7 +120,7 @@ func TestSlowNameIsLookedUpOnce(t *testing.T) {
 	})
 }
 
-func TestSilentDNSPutsOffReadinessExceptOfASeed(t *testing.T) {
+func TestSilentDNSPostponesReadinessExceptOfASeed(t *testing.T) {
 	testkit.SilenceDNS(t)
 	for _, source := range []Source{fixed("a.invalid."), DNS("a.invalid."), SRV("_a._tcp.invalid.")} {
 		inWorld(t, func(w *world) {

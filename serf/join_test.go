@@ -105,7 +105,7 @@ func TestRestartAfterLeaveGetsOnlyMissedEvents(t *testing.T) {
 }
 
 // D1
-func TestPoisonedSnapshotIsMended(t *testing.T) {
+func TestPoisonedSnapshotIsRepaired(t *testing.T) {
 	run(t, func(c cluster) {
 		path := filepath.Join(t.TempDir(), "snapshot")
 		c.must(os.WriteFile(path, []byte("clock: 18446744073709551615\nevent-clock: 18446744073709551615\n"), 0o600))
@@ -190,7 +190,7 @@ func TestRecycledAddressMergesNoClusters(t *testing.T) {
 }
 
 // D36
-func TestNewcomerYieldsAName(t *testing.T) {
+func TestNewMemberYieldsAName(t *testing.T) {
 	for _, size := range []int{1, 2, 5} {
 		run(t, func(c cluster) {
 			strict := func(conf *Config) { conf.MemberlistConfig.RequireNodeNames = size == 1 }

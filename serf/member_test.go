@@ -127,7 +127,7 @@ func TestMemberReturnsAfterALeave(t *testing.T) {
 }
 
 // D20, D21, SR8, SR11
-func TestForceLeaveSparesTheLiving(t *testing.T) {
+func TestForceLeaveSparesRunningMembers(t *testing.T) {
 	run(t, func(c cluster) {
 		nodes := c.form(2)
 		c.equal("typo", errors.Is(nodes[0].ForceLeave(c.Context(), "nl", true), ErrUnknownMember), true)

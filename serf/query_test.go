@@ -93,7 +93,7 @@ func TestLostRepliesAreSentAgain(t *testing.T) {
 }
 
 // D33, SR38
-func TestRepliesOfNewcomersCountWithinABound(t *testing.T) {
+func TestRepliesOfNewMembersCountWithinABound(t *testing.T) {
 	run(t, func(c cluster) {
 		nodes := c.form(2)
 		r := c.ask(nodes[0], "q", &QueryParam{RequestAck: true})

@@ -83,7 +83,7 @@ func TestShutdownBreaksNoWire(t *testing.T) { hubtest.Run(t, open, hubtest.Resta
 
 func TestHandshakesOfNonMembersArePaced(t *testing.T) { hubtest.Run(t, open, hubtest.Pace) }
 
-func TestWiresFindAKilledProcessOverTCP(t *testing.T) {
+func TestIdleConnsFindAKilledProcessOverTCP(t *testing.T) {
 	for _, open := range []hubtest.Open{open, openPlain} {
 		hubtest.Run(t, open, func(c *hubtest.Cluster) {
 			c.Grow(6, c.Authority.Config)

@@ -18,7 +18,7 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-func TestVerbsReachAProcess(t *testing.T) {
+func TestSubcommandsReachAProcess(t *testing.T) {
 	t.Chdir(t.TempDir())
 	os.WriteFile("agent.json", []byte("{}"), 0o600)
 	const webhook = "http://127.0.0.1:1/secret-path"

@@ -253,7 +253,7 @@ func TestKeysNamesTheNextStep(t *testing.T) {
 	})
 }
 
-func TestVerbsOnTheirEdges(t *testing.T) {
+func TestSubcommandsOnTheirEdges(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.start("plain", "-plain", "-map=off")
 		c.check("event x -agent http://plain", exitFailed, "without -plain")

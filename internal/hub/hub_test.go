@@ -124,7 +124,7 @@ func TestAdvertise(t *testing.T) {
 	}
 }
 
-func TestRoomForgetsAHostWithItsLastGuest(t *testing.T) {
+func TestHostIsForgottenWithItsLastInboundConn(t *testing.T) {
 	r, g := connSet{size: 1, byHost: map[netip.Addr]int{}}, new(Guest)
 	r.add(g)
 	r.remove(g)

@@ -151,7 +151,7 @@ func TestSlogGetsAConstantMessageAndAttributes(t *testing.T) {
 	}
 }
 
-func TestEachKindOfLineIsRationed(t *testing.T) {
+func TestEachKindOfLineIsRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, w := newTestLogger()
 		member := 0
@@ -193,7 +193,7 @@ func TestEachKindOfLineIsRationed(t *testing.T) {
 }
 
 // A member that fails again and again does not hide the lines about other members.
-func TestLinesAboutOneMemberAreRationed(t *testing.T) {
+func TestLinesAboutOneMemberAreRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, w := newTestLogger()
 		for range 60 { // an hour

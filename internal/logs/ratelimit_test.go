@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestNoKindOfEventUsesUpTheRationOfAnother(t *testing.T) {
+func TestNoKindOfEventUsesUpTheRateLimitOfAnother(t *testing.T) {
 	for line, values := range map[*Line]func(kind, subject string) []any{
 		SerfMember:      func(kind, s string) []any { return []any{kind, s, "10.0.0.1"} },
 		SerfKeysChanged: func(kind, s string) []any { return []any{s, kind} },

@@ -12,7 +12,7 @@ import (
 
 // Accusations of a fifth of the members take several packets, and still travel at the pace of
 // the network.
-func TestDetectManyAccusations(t *testing.T) {
+func TestDetectManySuspicions(t *testing.T) {
 	testkit.Long(t)
 	for _, n := range []int{128, fewOrFull(256, 1000)} {
 		var took []time.Duration

@@ -14,7 +14,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-var loadFlag = flag.String("sim.load", "", "`members,changes a second,bytes of metadata,percent lost,seconds before,seconds measured` for TestLoadOnDemand")
+var churnFlag = flag.String("sim.churn", "", "`members,changes a second,bytes of metadata,percent lost,seconds before,seconds measured` for TestChurnOnDemand")
 
 // steadyLoad is a cluster in which random members change their metadata at a steady rate.
 type steadyLoad struct {
@@ -131,7 +131,7 @@ func TestHundredChangesASecond(t *testing.T) {
 
 // Up to 200 members, the rules for load cost few packets and no time. The pacer alone needs these times, with
 // 17.5 packets and 23 KB a second.
-func TestLoadAddsNoPackets(t *testing.T) {
+func TestHighChurnAddsNoPackets(t *testing.T) {
 	testkit.Long(t)
 	for _, tt := range []struct {
 		members, rate int
@@ -151,7 +151,7 @@ func TestLoadAddsNoPackets(t *testing.T) {
 }
 
 // Each member receives large metadata about once, also if offers, requests and answers are lost.
-func TestLargeMetadataUnderLoad(t *testing.T) {
+func TestLargeMetadataInHighChurn(t *testing.T) {
 	testkit.Long(t)
 	r := steadyLoad{members: 200, rate: 10, meta: 500, loss: 0.05, settle: 10 * time.Second, lasts: 5 * time.Second}.run()
 	if r.all > time.Second {
@@ -187,7 +187,7 @@ func TestCrashJustAfterAnUpdate(t *testing.T) {
 }
 
 // Updates that take many packets miss nobody, although each is sent only six times above 1,000 members.
-func TestBurstUnderLoad(t *testing.T) {
+func TestBurstInHighChurn(t *testing.T) {
 	testkit.Long(t)
 	c := warmCluster(1001, 1, fixedLink, nil)
 	c.changeSteadily(c.Nodes, 10, 8, 2*time.Second, func(*Node) {})
@@ -215,7 +215,7 @@ func (c *Cluster) missedUpdates() (missed int) {
 }
 
 // All rules of the simulator hold while members crash and leave under more load than gossip can carry.
-func TestFaultsUnderLoad(t *testing.T) {
+func TestFaultsInHighChurn(t *testing.T) {
 	testkit.Long(t)
 	t.Run("sent", func(t *testing.T) { testFaultsUnderLoad(t, 100) })
 	t.Run("offered", func(t *testing.T) { testFaultsUnderLoad(t, 150) })
@@ -243,13 +243,13 @@ func testFaultsUnderLoad(t *testing.T, meta int) {
 	}
 }
 
-func TestLoadOnDemand(t *testing.T) {
-	if *loadFlag == "" {
-		t.Skip("needs -sim.load")
+func TestChurnOnDemand(t *testing.T) {
+	if *churnFlag == "" {
+		t.Skip("needs -sim.churn")
 	}
 	var l steadyLoad
 	var settle, seconds int
-	if _, err := fmt.Sscanf(*loadFlag, "%d,%d,%d,%g,%d,%d", &l.members, &l.rate, &l.meta, &l.loss, &settle, &seconds); err != nil {
+	if _, err := fmt.Sscanf(*churnFlag, "%d,%d,%d,%g,%d,%d", &l.members, &l.rate, &l.meta, &l.loss, &settle, &seconds); err != nil {
 		t.Fatal(err)
 	}
 	l.loss, l.settle, l.lasts = l.loss/100, time.Duration(settle)*time.Second, time.Duration(seconds)*time.Second
@@ -257,7 +257,7 @@ func TestLoadOnDemand(t *testing.T) {
 }
 
 // No size is a threshold: a cluster that grows by one member behaves as before.
-func TestLoadHasNoCliff(t *testing.T) {
+func TestHighChurnHasNoCliff(t *testing.T) {
 	testkit.Long(t)
 	untilAllKnow := func(members int) time.Duration {
 		r := steadyLoad{members: members, rate: 100, meta: 8, settle: time.Duration(fewOrFull(1, 15)) * time.Second, lasts: time.Second}.run()

@@ -75,7 +75,7 @@ func TestRepairedMemberIsShownAfterFlapHold(t *testing.T) {
 
 // Two neighbours are frozen while a member is killed and replaced. They wake up during a pause of
 // the new process, and read its refutation before they see that their wires have ended.
-func TestOldWiresBuryNoSuccessor(t *testing.T) {
+func TestOldIdleConnsCauseNoDeathOfASuccessor(t *testing.T) {
 	for seed := range uint64(20) {
 		c := warmCluster(5, seed, LocalLink, nil)
 		c.failOnLeave(t)

@@ -289,7 +289,7 @@ func TestConfirmedNewcomersAreSeenWithinSeconds(t *testing.T) {
 	}
 }
 
-func TestDetectJoinStorm(t *testing.T) {
+func TestDetectMassJoin(t *testing.T) {
 	testkit.Long(t)
 	for n, target := range map[int]time.Duration{128: 2 * time.Second, 256: 3 * time.Second, 512: 5 * time.Second} {
 		if n > 256 && !*detectFlag {
@@ -382,8 +382,8 @@ func TestDetectPartition(t *testing.T) {
 	}
 }
 
-// TestDetectHalfDeaf has members that lose most packets in one direction.
-func TestDetectHalfDeaf(t *testing.T) {
+// TestDetectOneWayFaults has members that lose most packets in one direction.
+func TestDetectOneWayFaults(t *testing.T) {
 	testkit.Long(t)
 	for _, what := range []string{"80 % of ingress lost", "80 % of egress lost", "one-way cut between two groups", "one-way flip-flop"} {
 		healthy, sick := 0, 0
@@ -509,9 +509,9 @@ func TestDetectCutOff(t *testing.T) {
 	}
 }
 
-// TestDetectDeafForEver has a member that can send but receives nothing any more. The member refutes accusations
-// that it cannot hear, but only for some time. Then the others declare it dead.
-func TestDetectDeafForEver(t *testing.T) {
+// TestDetectIsolatedForEver has a member that can send but receives nothing any more. The member
+// refutes accusations that it cannot hear, but only for some time. Then the others declare it dead.
+func TestDetectIsolatedForEver(t *testing.T) {
 	const n = 32
 	for seed := range runsOf(2, 20) {
 		c := warmCluster(n, uint64(seed), fixedLink, nil)

@@ -39,9 +39,9 @@
 //     of the connections is reset in each round.
 //   - TestDetectFrozenHundredth: a hundredth of 10,000 members freezes for 7 s in each minute. It
 //     takes 40 minutes, and needs GOMEMLIMIT=18GiB.
-//   - TestResetWiresCauseNoFalseDeath: among 64 members, a tenth of the connections is reset each
-//     second, with 20 % loss, 30 % loss, or a one-way cut.
-//   - TestLivingMembersAreNotBuried: among 2 to 32 members, a frozen process, a full accept queue,
-//     a firewall that rejects and resets, and forged crash confirmations.
+//   - TestResetIdleConnsCauseNoFalseDeath: among 64 members, a tenth of the connections is reset
+//     each second, with 20 % loss, 30 % loss, or a one-way cut.
+//   - TestRunningMembersAreNotDeclaredDead: among 2 to 32 members, a frozen process, a full accept
+//     queue, a firewall that rejects and resets, and forged crash confirmations.
 //   - TestRollingRestart: each of 128 members restarts in turn, after a kill or Shutdown.
 package sim

@@ -121,7 +121,7 @@ func (c *Cluster) claimName(n, from, owner *Node, incarnation uint32) {
 }
 
 // A node passes a verdict on once, even if more copies arrive after the accused has answered the last look.
-func TestVerdictIsPassedOnOnce(t *testing.T) {
+func TestDeadMsgIsPassedOnOnce(t *testing.T) {
 	c := settledCluster()
 	n, accused := c.Nodes[0], c.Nodes[1]
 	accused.mute = true      // its refutation would end the suspicion

@@ -291,7 +291,7 @@ func TestHiddenMemberRestarts(t *testing.T) {
 }
 
 // Its own probes would take the newcomer a minute.
-func TestNewcomerLearnsOfAHiddenMember(t *testing.T) {
+func TestNewMemberLearnsOfAHiddenMember(t *testing.T) {
 	testkit.Slow(t)
 	r := newGrayRun(64, 1, 1, nil)
 	r.lose(bothWays(0.65), 15*time.Second)

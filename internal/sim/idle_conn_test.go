@@ -147,7 +147,7 @@ func TestNineNeighboursCrashTogether(t *testing.T) {
 }
 
 // The rules for a mass crash must not shorten the time that a living member has to answer.
-func TestForgedVerdictAfterManyCrashesBuriesNobody(t *testing.T) {
+func TestForgedDeadMsgAfterManyCrashesRemovesNobody(t *testing.T) {
 	for _, after := range []time.Duration{130 * time.Millisecond, 5 * time.Second} {
 		c := warmCluster(64, 0, LocalLink, nil)
 		left := c.countLeaves()
@@ -178,7 +178,7 @@ func TestCrashAfterARefutationIsKnownAsSoon(t *testing.T) {
 	}
 }
 
-func TestMissedVerdictIsAskedFor(t *testing.T) {
+func TestMissedDeadMsgIsRequested(t *testing.T) {
 	c := warmCluster(32, 0, fixedLink, nil)
 	victim := c.Nodes[0]
 	distant := slices.IndexFunc(c.Nodes, func(n *Node) bool {
@@ -192,7 +192,7 @@ func TestMissedVerdictIsAskedFor(t *testing.T) {
 }
 
 // Faults that look like a crash in one way or another, while the member lives.
-func TestLivingMembersAreNotBuried(t *testing.T) {
+func TestRunningMembersAreNotDeclaredDead(t *testing.T) {
 	testkit.Long(t)
 	faults := func(lines string) func(*Cluster) {
 		return func(c *Cluster) {
@@ -239,7 +239,7 @@ func TestLivingMembersAreNotBuried(t *testing.T) {
 	}
 }
 
-func TestResetWiresCauseNoFalseDeath(t *testing.T) {
+func TestResetIdleConnsCauseNoFalseDeath(t *testing.T) {
 	testkit.Long(t)
 	minutes := time.Duration(fewOrFull(1, 5)) * time.Minute
 	lossy := func(loss float64) func(*Cluster) {
@@ -318,7 +318,7 @@ func TestRollingRestart(t *testing.T) {
 
 // However soon a new process takes the place of a killed one, it is a member a second later, and
 // stays one.
-func TestSuccessorIsNotBuried(t *testing.T) {
+func TestSuccessorIsNotDeclaredDead(t *testing.T) {
 	step := testkit.Sample(t, 5*time.Millisecond, 50*time.Millisecond)
 	for after := time.Duration(0); after < 300*time.Millisecond; after += step {
 		c := warmCluster(16, uint64(after), LocalLink, nil)
@@ -365,7 +365,7 @@ func TestSuccessorWithNewMetadataMayStall(t *testing.T) {
 }
 
 // A successor that calls no Join knows no member, so its refutations reach nobody.
-func TestSuccessorWithoutJoinIsNotBuried(t *testing.T) {
+func TestSuccessorWithoutJoinIsNotDeclaredDead(t *testing.T) {
 	for _, tolerance := range []time.Duration{0, 3 * time.Second} {
 		for _, n := range []int{2, 3, 16} {
 			c := warmCluster(n, 0, LocalLink, func(p *swim.Params) { p.RestartTolerance = tolerance })
@@ -413,7 +413,7 @@ func TestSuccessorWithoutJoinIsTakenBack(t *testing.T) {
 }
 
 // A member that has sent a close notification on its wires gets the time of an ordinary suspicion, also when its neighbour crashes meanwhile.
-func TestCrashDoesNotBuryANeighbourThatRestarts(t *testing.T) {
+func TestCrashDoesNotRemoveANeighbourThatRestarts(t *testing.T) {
 	for _, n := range []int{4, 5, 6, 7, 16} {
 		for killed := 1; killed < n; killed++ {
 			c := warmCluster(n, 0, LocalLink, nil)
@@ -429,7 +429,7 @@ func TestCrashDoesNotBuryANeighbourThatRestarts(t *testing.T) {
 }
 
 // The witnesses of two crashes look around, and both find a member whose wires have not broken.
-func TestTwoCrashesBuryNoBystander(t *testing.T) {
+func TestTwoCrashesRemoveNoBystander(t *testing.T) {
 	freeze := func(c *Cluster, n *Node) { c.Net.Pause(n.i, true) }
 	for how, stop := range map[string]func(*Cluster, *Node){"frozen": freeze, "shut down": (*Cluster).shutDown} {
 		for killed := 2; killed < 12; killed++ {
@@ -448,7 +448,7 @@ func TestTwoCrashesBuryNoBystander(t *testing.T) {
 
 // A firewall rejects three members, and resets half of their wires. A member that has lost only one wire can still
 // get two witnesses, because a node that looks around may become the second witness.
-func TestOneResetWireBuriesNobody(t *testing.T) {
+func TestOneResetIdleConnCausesNoFalseDeath(t *testing.T) {
 	for seed := range uint64(runsOf(20, 300)) {
 		c := warmCluster(8, seed, LocalLink, nil)
 		left := c.countLeaves()
@@ -463,7 +463,7 @@ func TestOneResetWireBuriesNobody(t *testing.T) {
 }
 
 // A member that a firewall cuts off calls out. That is a sign of life, even if it brings new metadata too.
-func TestCallOutWithAnUpdateBuriesNobody(t *testing.T) {
+func TestPreemptiveRefutationWithAnUpdateCausesNoFalseDeath(t *testing.T) {
 	for after := time.Duration(0); after < 100*time.Millisecond; after += 4 * time.Millisecond {
 		c := warmCluster(8, uint64(after), fixedLink, nil)
 		left := c.countLeaves()
@@ -494,7 +494,7 @@ func TestManyCrashesTakeTheOrdinaryTime(t *testing.T) {
 }
 
 // An idle cluster has four wires at each member, keeps them, and sends the same packets as without wires.
-func TestIdleWiresCostNoPacket(t *testing.T) {
+func TestIdleConnsCostNoPacket(t *testing.T) {
 	with, without := warmCluster(16, 0, fixedLink, nil), warmCluster(16, 0, fixedLink, switchOff("idle connections"))
 	before := slices.Clone(with.Nodes[0].idleConns)
 	with.Run(10 * time.Minute)
@@ -527,7 +527,7 @@ func TestImitatedCrashIsShortAndRestartToleranceHidesIt(t *testing.T) {
 }
 
 // The limit on call-outs is for one round of probes, not for the life of a member.
-func TestMemberCallsOutAtEachOutage(t *testing.T) {
+func TestMemberRefutesPreemptivelyAtEachOutage(t *testing.T) {
 	c := warmCluster(8, 0, fixedLink, nil)
 	left := c.countLeaves()
 	for i := range 4 {

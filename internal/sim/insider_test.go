@@ -22,7 +22,7 @@ func (c *Cluster) forgeAlive(n, other *Node, incarnation uint32) {
 }
 
 // A newcomer that was accused before it was heard gets a last look like any other member.
-func TestNewcomerThatHasPingedGetsALastLook(t *testing.T) {
+func TestNewMemberThatHasPingedGetsAFinalProbe(t *testing.T) {
 	c := warmCluster(8, 1, LocalLink, nil)
 	n, newcomer := c.Nodes[1], c.Nodes[3]
 	c.leave(newcomer)
@@ -40,7 +40,7 @@ func TestNewcomerThatHasPingedGetsALastLook(t *testing.T) {
 }
 
 // A member is 150 ms away. Most others have not measured that yet, and expect its ack sooner.
-func TestVerdictWithoutSuspicionBuriesNoDistantMember(t *testing.T) {
+func TestDeadMsgWithoutSuspicionRemovesNoDistantMember(t *testing.T) {
 	c := New(Options{Nodes: 32, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	left, victim, far := c.countLeaves(), c.Nodes[3], LocalLink
 	far.Latency.Min = 75 * time.Millisecond
@@ -124,7 +124,7 @@ func TestLeaveMessageBeforeAReminderRemovesNobody(t *testing.T) {
 
 // A push/pull accuses a newcomer when the node may ask no more unheard members. The newcomer would
 // never learn of that suspicion.
-func TestHearsayBuriesNoNewcomerUntold(t *testing.T) {
+func TestHearsayRemovesNoNewMemberUntold(t *testing.T) {
 	c := warmCluster(8, 1, LocalLink, func(p *swim.Params) {
 		p.ProbeInterval, p.PushPullInterval, p.GossipInterval = 0, 0, 0 // in a large cluster two members rarely meet
 	})
@@ -153,7 +153,7 @@ func (c *Cluster) invent(n *Node, members int) {
 	c.perform(n)
 }
 
-func TestInventedMembersSlowNoWatch(t *testing.T) {
+func TestForgedMembersSlowNoWatch(t *testing.T) {
 	c := warmCluster(4, 1, LocalLink, nil)
 	c.Run(10 * time.Second)
 	n, watched, down := c.Nodes[1], c.Nodes[2], false
@@ -203,7 +203,7 @@ func TestMemberAtTheLimitSurvivesForgedUpdates(t *testing.T) {
 
 // Invented members fill the gossip of n1, so the newcomer n3 does not hear that it is accused. The test
 // cuts the links from n1 to n0 and n2, because the short accusation would still fit into their packets.
-func TestFloodOfGossipRemovesNoNewcomer(t *testing.T) {
+func TestFloodOfGossipRemovesNoNewMember(t *testing.T) {
 	for _, from := range []string{"n0", "n3"} { // a verdict, a leave message
 		c := warmCluster(4, 1, LocalLink, func(p *swim.Params) {
 			p.ProbeInterval, p.PushPullInterval = 0, 0 // in a large cluster two members rarely meet
@@ -225,7 +225,7 @@ func TestFloodOfGossipRemovesNoNewcomer(t *testing.T) {
 	}
 }
 
-func TestOneMemberMakesNobodyDoubt(t *testing.T) {
+func TestOneMemberMakesNobodyDoubtful(t *testing.T) {
 	for name, attack := range map[string]func(c *Cluster){
 		"accusations in the names of others": func(c *Cluster) {
 			for _, n := range c.Nodes[1:5] {
@@ -256,7 +256,7 @@ func TestOneMemberMakesNobodyDoubt(t *testing.T) {
 }
 
 // n0 has intervals that are much too short, so it declares a member dead that only pauses.
-func TestHastyVerdictConvincesNobody(t *testing.T) {
+func TestEarlyDeadMsgConvincesNobody(t *testing.T) {
 	c := warmCluster(8, 1, LocalLink, func(p *swim.Params) {
 		if p.Name == "n0" {
 			p.ProbeInterval, p.ProbeTimeout = 20*time.Millisecond, 10*time.Millisecond
@@ -272,7 +272,7 @@ func TestHastyVerdictConvincesNobody(t *testing.T) {
 	}
 }
 
-func TestWitnessBehindTheVerdictEndsItsWait(t *testing.T) {
+func TestWitnessBehindTheDeadMsgEndsItsWait(t *testing.T) {
 	c := warmCluster(8, 1, LocalLink, nil)
 	n, victim := c.Nodes[1], c.Nodes[2]
 	c.crash(victim)

@@ -192,7 +192,7 @@ func TestJoiningNodesRemoveALeaverBeforeItsProcessEnds(t *testing.T) {
 }
 
 // A leaving node tells the members that it learns of, but these may be invented.
-func TestLeaverTellsALimitedNumberOfInventedMembers(t *testing.T) {
+func TestLeaverTellsALimitedNumberOfForgedMembers(t *testing.T) {
 	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true})
 	c.Run(15 * time.Second)
 	leaver, packets := c.Nodes[0], 0

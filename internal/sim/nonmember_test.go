@@ -13,7 +13,7 @@ import (
 
 // X32: a non-member that invents members at somebody else's address cannot make a cluster flood
 // that address. The 28 bytes of UDP and IP headers count for both sides. Nothing is compressed.
-func TestInventedMembersFloodNobody(t *testing.T) {
+func TestForgedMembersFloodNobody(t *testing.T) {
 	testkit.Long(t)
 	const headers = 28
 	victim := netip.MustParseAddrPort("203.0.113.7:53")
@@ -100,7 +100,7 @@ func TestForgedIncarnationsExpelNobody(t *testing.T) {
 
 // Accusations and leave messages at the highest incarnation that is believed, again and again, must not
 // keep a member out: the others have to believe its refutations at once.
-func TestAccusationsAtTheLimitExpelNobody(t *testing.T) {
+func TestSuspectMsgsAtTheLimitExpelNobody(t *testing.T) {
 	c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	left := 0
 	c.OnNotice = func(_ *Node, x swim.Notice) {
@@ -127,7 +127,7 @@ func TestAccusationsAtTheLimitExpelNobody(t *testing.T) {
 
 // Most members learn of a newcomer by gossip, and have not pinged it yet. They must not
 // believe at once that it is dead or has left, or forged messages could keep it out.
-func TestForgedDeathsKeepNoNewcomerOut(t *testing.T) {
+func TestForgedDeathsKeepNoNewMemberOut(t *testing.T) {
 	testkit.Long(t)
 	for _, leaves := range []bool{false, true} {
 		c := New(Options{Nodes: 60, Seed: 1, Link: LocalLink, Warm: true, Check: true})
@@ -160,7 +160,7 @@ func TestForgedDeathsKeepNoNewcomerOut(t *testing.T) {
 
 // Thousands of invented members, from packets or from a push/pull, must not keep the others so
 // busy that nobody notices a crash.
-func TestInventedMembersHideNoCrash(t *testing.T) {
+func TestForgedMembersHideNoCrash(t *testing.T) {
 	testkit.Long(t)
 	member, theirOwn := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("203.0.113.7")
 	for _, from := range []netip.Addr{{}, member, theirOwn} { // the host that sends a push/pull
@@ -261,7 +261,7 @@ func (c *Cluster) incarnationLimit(n *Node) uint32 { return uint32(c.now(n).Unix
 
 // A member refutes each leave message that another member believes, and the refutation is believed. This holds
 // after a forged message that the member is alive at the limit, and if clocks differ.
-func TestRefutationsAtTheLimitAreBelieved(t *testing.T) {
+func TestRefutationsAtTheLimitAreAccepted(t *testing.T) {
 	for _, skew := range []time.Duration{0, -25 * time.Second, 25 * time.Second} {
 		for _, below := range []uint32{0, 30, 60} {
 			c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true})
@@ -293,7 +293,7 @@ func (c *Cluster) forgeWires(n *Node, host netip.Addr, as *Node) {
 }
 
 // Broken wires raise the incarnation twice a second, and the limit rises only once a second.
-func TestBrokenWiresTakeNobodyBeyondTheLimit(t *testing.T) {
+func TestBrokenIdleConnsTakeNobodyBeyondTheLimit(t *testing.T) {
 	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true})
 	c.failOnLeave(t)
 	n, victim := c.Nodes[0], c.Nodes[3]
@@ -306,7 +306,7 @@ func TestBrokenWiresTakeNobodyBeyondTheLimit(t *testing.T) {
 }
 
 // A recorded request for a wire stays valid, so this attack needs no key.
-func TestWiresOfNonMembersCauseNoGossip(t *testing.T) {
+func TestIdleConnsOfNonMembersCauseNoGossip(t *testing.T) {
 	c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.Run(5 * time.Second)
 	for _, as := range c.Nodes[1:] {

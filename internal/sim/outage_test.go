@@ -19,7 +19,7 @@ func (c *Cluster) outage(n *Node, lasts time.Duration, kind []Fault) {
 }
 
 // Without wires, no outage of three seconds is a death, because the shortest suspicion has four.
-func TestShortOutagesBuryNobody(t *testing.T) {
+func TestShortOutagesCauseNoFalseDeath(t *testing.T) {
 	testkit.Long(t)
 	rejects := Fault{Verb: "firewall"}
 	for name, tt := range map[string]struct {

@@ -11,7 +11,7 @@ import (
 
 // A seed that has run for a while takes newcomers for unheard, and gives them no last look. So it reports
 // a killed one only after a repair of its list, although the wires are there and all others know at once.
-func TestOldMemberReportsAKilledNewcomerLater(t *testing.T) {
+func TestOldMemberReportsAKilledUnverifiedMemberLater(t *testing.T) {
 	const nodes, killed = 60, 8
 	// untilKnown returns how long the seed and the others need to report newcomers that are killed at this age.
 	untilKnown := func(age time.Duration, off ...string) (seed, others time.Duration) {

@@ -286,7 +286,7 @@ func TestZones(t *testing.T) {
 
 // This is the worst effect of lies about zones: each node believes that only the liars share its zone. So the
 // liars get two thirds of all gossip. They answer pings, and have no gossip rounds.
-func TestUpdatesPassLiarsAboutZones(t *testing.T) {
+func TestUpdatesPassMembersWithFalseZones(t *testing.T) {
 	const members, liars = 200, 5
 	isLiar := func(name string) bool { i, _ := strconv.Atoi(name[1:]); return i < liars }
 	c := New(Options{

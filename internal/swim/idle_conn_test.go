@@ -2,7 +2,7 @@ package swim
 
 import "testing"
 
-func TestOnlyAnEarlierReleaseIsAskedAgainForAWire(t *testing.T) {
+func TestOnlyAnEarlierReleaseIsAskedAgainForAnIdleConn(t *testing.T) {
 	for path := PathUnchecked; path <= PathProxied; path++ {
 		if got := path.Answer(); PathOfAnswer(got) != path || MayHaveMissedMark(got) {
 			t.Errorf("the answer %v is misread", got)

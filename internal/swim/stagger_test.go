@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestHowManyActDoesNotDependOnTheCrowd(t *testing.T) {
+func TestHowManyActDoesNotDependOnTheClusterSize(t *testing.T) {
 	const few, runs = 4, 200
 	for _, way := range []struct {
 		name string

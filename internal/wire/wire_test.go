@@ -74,7 +74,7 @@ func mustDecode(t testing.TB, m message, b []byte) (rest []byte) {
 	return rest
 }
 
-func TestAccusationOfAWitness(t *testing.T) {
+func TestSuspectMsgOfAWitness(t *testing.T) {
 	const golden = "\x03\x84\xa5Ended\xc3\xa4From\xa1a\xabIncarnation\x07\xa4Node\xa1b"
 	if got := (Suspect{Incarnation: 7, Node: []byte("b"), From: []byte("a"), Ended: true}).Append(nil); string(got) != golden {
 		t.Errorf("encoded as %q", got)

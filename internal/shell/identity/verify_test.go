@@ -27,7 +27,7 @@ func receive(m *memberlist.Memberlist, b []byte) {
 	nodetest.PartOf[packet.Reader](m).Receive((*packet.Packet)(nodetest.PacketOf(b)))
 }
 
-func TestFloodOfTablesKeepsNoNewcomerOut(t *testing.T) {
+func TestFloodOfTablesKeepsNoNewMemberOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sink := metertest.NewSink(t)
 		c, _ := nodetest.TapConfig("self")
@@ -69,7 +69,7 @@ func shutOut(from, at *memberlist.Memberlist) {
 }
 
 // After a flood of signatures only an inquiry brings a refutation, and forged sessions stop inquiries.
-func TestForgedSessionsAndAFloodOfSignaturesBuryNobody(t *testing.T) {
+func TestForgedSessionsAndAFloodOfSignaturesCauseNoFalseDeath(t *testing.T) {
 	for name, lie := range map[string]swim.Message{
 		"accusation": {Type: wire.TypeSuspect, Suspect: wire.Suspect{Node: []byte("b"), From: []byte("liar")}},
 		"verdict":    {Type: wire.TypeDead, Dead: wire.Dead{Node: []byte("b"), From: []byte("liar")}},

@@ -13,7 +13,7 @@ import (
 
 // H3: a compressed message that is broken at its end counts against the limits like an intact
 // message.
-func TestDecompressionInVainCounts(t *testing.T) {
+func TestFailedDecompressionCounts(t *testing.T) {
 	for name, compress := range map[string]func(dst, src []byte) []byte{"lzw": wire.AppendCompressed, "snappy": wire.AppendSnappy} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

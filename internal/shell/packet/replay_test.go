@@ -171,7 +171,7 @@ func TestLostOrMisdirectedChallengeIsRepeated(t *testing.T) {
 	})
 }
 
-func TestAnswersToARecording(t *testing.T) {
+func TestAnswersToAReplay(t *testing.T) {
 	sink := metertest.NewSink(t)
 	ping := nodetest.PingPacket("b", 1).Buf
 	beforeDeath := func(node, from string) []byte {
@@ -247,7 +247,7 @@ func sealAs(m *memberlist.Memberlist, sealing swim.Sealing, to string, msg []byt
 }
 
 // A node that is flooded with one recording keeps little memory, and sends fewer bytes than it receives.
-func TestRecordingsCostLittle(t *testing.T) {
+func TestReplaysCostLittle(t *testing.T) {
 	sink := metertest.NewSink(t)
 	ping := nodetest.PingPacket("b", 1<<30).Buf
 	for name, tc := range map[string]struct {
@@ -287,7 +287,7 @@ func TestRecordingsCostLittle(t *testing.T) {
 }
 
 // The recording of a large compressed message must not use up what the node may decompress in a second.
-func TestRecordingsKeepNoLargeMessageOut(t *testing.T) {
+func TestReplaysKeepNoLargeMessageOut(t *testing.T) {
 	sink := metertest.NewSink(t)
 	large := wire.AppendCompressed(nil, append([]byte{byte(wire.TypeUser)}, make([]byte, packet.Expansion-1)...))
 	for _, sealing := range []swim.Sealing{swim.SealOld, swim.SealNew} {

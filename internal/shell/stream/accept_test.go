@@ -122,7 +122,7 @@ func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 }
 
 // X25 and X26 with SealRequired: a non-member gets no place at all, even with many hosts and a recording.
-func TestNonMembersGetNoPlace(t *testing.T) {
+func TestNonMembersGetNoSlot(t *testing.T) {
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {
 		a, b := nodetest.NewWiretap(t, "a", sink, nodetest.Required), nodetest.NewWiretap(t, "b", sink, nodetest.Required)

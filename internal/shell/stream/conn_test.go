@@ -136,7 +136,7 @@ func TestStructsThatTrickleInAreBounded(t *testing.T) {
 	}
 }
 
-func TestManyStatesTakeAPlace(t *testing.T) {
+func TestManyStatesTakeASlot(t *testing.T) {
 	c, _ := nodetest.TapConfig("a")
 	c.EnableCompression = true
 	b := wire.PushPullHeader{Nodes: stream.LargeStates + 1}.Append(nil)

@@ -45,7 +45,7 @@ func keepAlives(t *testing.T, nodes []*memberlist.Memberlist) map[int]int {
 }
 
 // The scenario "idle" in test/system/netns counts the keepalives themselves.
-func TestWiresOnSockets(t *testing.T) {
+func TestIdleConnsOnSockets(t *testing.T) {
 	for name, stop := range plannedStops {
 		t.Run(name, func(t *testing.T) {
 			var nodes []*memberlist.Memberlist
@@ -85,7 +85,7 @@ func TestWiresOnSockets(t *testing.T) {
 }
 
 // A member that accepts late has read all that the opener sent. Then it must not see the plain end of the stream.
-func TestAbandonedWireIsReset(t *testing.T) {
+func TestAbandonedIdleConnIsReset(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

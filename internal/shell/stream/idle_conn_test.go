@@ -66,7 +66,7 @@ func (p *tcpProxy) pass(near net.Conn) {
 }
 
 // The nodes reach each other over TCP only, so probes pass the proxies too.
-func TestNoWireStaysInAProxy(t *testing.T) {
+func TestNoIdleConnStaysInAProxy(t *testing.T) {
 	var nodes []*memberlist.Memberlist
 	var proxies []*tcpProxy
 	for _, name := range []string{"a", "b"} {
@@ -181,7 +181,7 @@ func wantEvidence(t *testing.T, nodes []*memberlist.Memberlist, about string, ki
 
 func labelAndKey(c *memberlist.Config) { c.Label, c.SecretKey = "blue", []byte("0123456789abcdef") }
 
-func TestWiresFindACrash(t *testing.T) {
+func TestIdleConnsFindACrash(t *testing.T) {
 	for name, change := range map[string]func(*memberlist.Config){
 		"plain":            nil,
 		"label and key":    labelAndKey,
@@ -204,7 +204,7 @@ func TestWiresFindACrash(t *testing.T) {
 	}
 }
 
-func TestIdleWiresCarryNothing(t *testing.T) {
+func TestIdleConnsCarryNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWiredCluster(t, nil)
 		w.traffic.Store(0)
@@ -216,7 +216,7 @@ func TestIdleWiresCarryNothing(t *testing.T) {
 	})
 }
 
-func TestResetWiresAreOpenedAgain(t *testing.T) {
+func TestResetIdleConnsAreOpenedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWiredCluster(t, nil)
 		w.reset(w.nodes[0])
@@ -233,7 +233,7 @@ var plannedStops = map[string]func(*memberlist.Memberlist) error{
 	"Leave":    func(m *memberlist.Memberlist) error { return m.Leave(time.Minute) },
 }
 
-func TestPlannedStopsBreakNoWire(t *testing.T) {
+func TestPlannedStopsBreakNoIdleConn(t *testing.T) {
 	for name, stop := range plannedStops {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -251,7 +251,7 @@ func TestPlannedStopsBreakNoWire(t *testing.T) {
 }
 
 // A host that is only cut off causes timeouts and "no route".
-func TestOnlyTheEndOfTheStreamBreaksAWire(t *testing.T) {
+func TestOnlyTheEndOfTheStreamBreaksAnIdleConn(t *testing.T) {
 	for err, want := range map[error]swim.ConnEnding{
 		io.EOF:             swim.ConnClosed,
 		syscall.ECONNRESET: swim.ConnReset, syscall.ECONNABORTED: swim.ConnReset, syscall.Errno(10054): swim.ConnReset, syscall.Errno(10053): swim.ConnReset,
@@ -302,7 +302,7 @@ func (c unansweredConn) Read([]byte) (int, error) {
 	return 0, cmp.Or(err, io.EOF)
 }
 
-func TestWireSendsACloseNotificationBeforeItIsDialedAgain(t *testing.T) {
+func TestIdleConnSendsACloseNotificationBeforeItIsDialedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var notifications atomic.Int32
 		c, tap := nodetest.TapConfig("a")

@@ -8,7 +8,7 @@ import (
 // With a thousandth of a core, each microsecond of a cost takes a millisecond.
 const slowCores = 0.001
 
-func TestEventsWaitForASharedProcessor(t *testing.T) {
+func TestEventsWaitForASharedCPU(t *testing.T) {
 	n := New(1, 4, steady(5*ms))
 	n.LimitCPU(slowCores, 1, 2)
 	n.Send(0, 1, nil)
@@ -23,7 +23,7 @@ func TestEventsWaitForASharedProcessor(t *testing.T) {
 	}
 }
 
-func TestSendingTakesProcessorTime(t *testing.T) {
+func TestSendingTakesCPUTime(t *testing.T) {
 	n := New(1, 2, steady(5*ms))
 	n.LimitCPU(slowCores, 0)
 	n.Send(0, 1, []byte("a"))

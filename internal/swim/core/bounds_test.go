@@ -140,7 +140,7 @@ func TestUpdateFromANonMemberCausesADialWithAName(t *testing.T) {
 }
 
 // Updates from an unknown host are believed as soon as a member has reported a newcomer on that host.
-func TestUpdateFromANewcomerIsBelieved(t *testing.T) {
+func TestUpdateFromANewMemberIsAccepted(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	believes := func(from string, a *wire.Alive) bool {
@@ -308,7 +308,7 @@ func TestMemberThatHasStayedIsAskedAboutItsLeaveMessage(t *testing.T) {
 }
 
 // Without a limit, each verdict of a higher incarnation would begin another final probe.
-func TestVerdictsCauseFewPings(t *testing.T) {
+func TestDeadMsgsCauseFewPings(t *testing.T) {
 	c, now := crowdedCore(8, nil)
 	c.Collect(new(swim.Effects))
 	for i := range uint32(1000) {

@@ -301,7 +301,7 @@ func (c *Core) addWitness(now time.Time, m *member, from string) {
 // requestDeadMsg asks some members whether m is dead, because m's crash was reported and the dead
 // message is overdue. When many members crash together, gossip occasionally misses a node. The
 // request is a suspect message with the witness flag, followed by a ping, and the ack brings the
-// dead message. A push/pull would be too slow for the 0.2 s of TestMissedVerdictIsAskedFor.
+// dead message. A push/pull would be too slow for the 0.2 s of TestMissedDeadMsgIsRequested.
 //
 // If this node's timers fire late, it postpones the request, because the dead message is probably
 // just as late. If all members of a busy cluster asked about each crash, the requests would cost

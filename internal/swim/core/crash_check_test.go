@@ -10,7 +10,7 @@ import (
 
 // A push/pull can raise the incarnation without bringing the record. The old metadata must not travel
 // with that incarnation, because the members would then ignore the true record.
-func TestAHurriedUpdateKeepsItsIncarnation(t *testing.T) {
+func TestAnExpeditedUpdateKeepsItsIncarnation(t *testing.T) {
 	b := newChurnBench(t, 40, 0, nil)
 	update := b.update(1, 8)
 	b.suspectByMerge(b.now, b.table.Named("m1"), 3)
@@ -45,7 +45,7 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 
 // A node that only checks a new neighbour cannot declare it dead. If gossip misses that node, it
 // must ask.
-func TestNodeWithoutABrokenWireAsksForTheVerdict(t *testing.T) {
+func TestNodeWithoutABrokenIdleConnRequestsTheDeadMsg(t *testing.T) {
 	for _, broken := range []bool{false, true} {
 		b := newChurnBench(t, 8, 0, nil)
 		m := b.table.Named("m1")
@@ -57,7 +57,7 @@ func TestNodeWithoutABrokenWireAsksForTheVerdict(t *testing.T) {
 	}
 }
 
-func TestVerdictAnswersOnlyThePacketThatAsked(t *testing.T) {
+func TestDeadMsgAnswersOnlyThePacketThatAsked(t *testing.T) {
 	for delay, want := range map[time.Duration]int{0: 1, time.Millisecond: 0} {
 		v, verdicts := gossipingViewer(3), 0
 		v.lose("m1", swim.Dead)

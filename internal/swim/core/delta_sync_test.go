@@ -115,7 +115,7 @@ func TestViewHashCoversEveryPartOfARecord(t *testing.T) {
 	}
 }
 
-func TestComparisonCostsByTheDifference(t *testing.T) {
+func TestDeltaSyncCostsByTheDifference(t *testing.T) {
 	for _, members := range []int{100, 1000, 10000} {
 		for _, changed := range []int{0, 1, 10, 100, 500} {
 			if changed > members/10 {
@@ -148,7 +148,7 @@ func TestComparisonCostsByTheDifference(t *testing.T) {
 	}
 }
 
-func TestComparisonGivesUpWhenWholeTablesAreBetter(t *testing.T) {
+func TestDeltaSyncGivesUpWhenWholeTablesAreBetter(t *testing.T) {
 	for what, change := range map[string]func(b *viewer) *viewer{
 		"a restarted node": func(*viewer) *viewer { return newViewer(1, 1) },
 		"many changes": func(b *viewer) *viewer {
@@ -203,7 +203,7 @@ func bothWays(t *testing.T, test func(t *testing.T, a, b *viewer, talk func())) 
 	}
 }
 
-func TestComparisonTellsOfTheDeadAndTheLeft(t *testing.T) {
+func TestDeltaSyncTellsOfTheDeadAndTheLeft(t *testing.T) {
 	bothWays(t, func(t *testing.T, a, b *viewer, talk func()) {
 		a.lose("m5", swim.Dead)
 		a.lose("m6", swim.Left)
@@ -223,7 +223,7 @@ func TestComparisonTellsOfTheDeadAndTheLeft(t *testing.T) {
 }
 
 // The other node has missed a death from before this node's start.
-func TestComparisonBringsNoDeadMemberToANewNode(t *testing.T) {
+func TestDeltaSyncBringsNoDeadMemberToANewNode(t *testing.T) {
 	seed, late, joiner := newViewer(1, 8), newViewer(2, 8), newViewer(0, 1)
 	seed.lose("m5", swim.Dead)
 	var states []wire.NodeState
@@ -238,7 +238,7 @@ func TestComparisonBringsNoDeadMemberToANewNode(t *testing.T) {
 	}
 }
 
-func TestComparisonDoesNotBringBackTheReaped(t *testing.T) {
+func TestDeltaSyncDoesNotBringBackTheReaped(t *testing.T) {
 	bothWays(t, func(t *testing.T, a, b *viewer, talk func()) {
 		a.lose("m5", swim.Dead)
 		a.now = a.now.Add(time.Minute)
@@ -299,7 +299,7 @@ func TestTwoRecordsWithOneIncarnationGoToTheMember(t *testing.T) {
 }
 
 // A compressed stream can hold thousands of forged records with the known incarnation, and the forger chooses their bytes.
-func TestComparisonReflectsFewRecords(t *testing.T) {
+func TestDeltaSyncReflectsFewRecords(t *testing.T) {
 	for name, want := range map[string]int{"m5": reconcile.MaxShownRecords, "m300": 0} { // m300 is unheard, so it may be a third party
 		v := newViewer(0, 300)
 		v.now = v.now.Add(time.Minute)
@@ -314,7 +314,7 @@ func TestComparisonReflectsFewRecords(t *testing.T) {
 	}
 }
 
-func TestComparisonBringsBackLostFlags(t *testing.T) {
+func TestDeltaSyncBringsBackLostFlags(t *testing.T) {
 	bothWays(t, func(t *testing.T, a, b *viewer, talk func()) {
 		for i, flag := range []byte{swim.FlagSeal2, swim.FlagWires, swim.FlagShort} {
 			for _, number := range []int{10 + i, 20 + i} {
@@ -358,8 +358,9 @@ func TestListenerRefusesMoreThanItsShare(t *testing.T) {
 	}
 }
 
-// FuzzComparison gives one side any messages. It must end after a few, and send no more than its table would take.
-func FuzzComparison(f *testing.F) {
+// FuzzDeltaSync gives one side any messages. It must end after a few, and send no more than its
+// table would take.
+func FuzzDeltaSync(f *testing.F) {
 	other := newViewer(1, 42)
 	for _, first := range []wire.Sync{other.Reconciler().Hello(new(DeltaSync)).Sync, {Kind: wire.SyncSymbols, Members: 42, Symbols: other.table.Symbols(16)}, {Kind: wire.SyncEqual, User: true}} {
 		f.Add(first.Kind != wire.SyncHello, first.Append(nil), []byte{1, 4, 0, 4}, []byte{1, 5, 0, 0, 0, 1})
@@ -490,7 +491,7 @@ func TestNodeThatLacksKeysAsksForAWholeTable(t *testing.T) {
 	}
 }
 
-func BenchmarkComparison(b *testing.B) {
+func BenchmarkDeltaSync(b *testing.B) {
 	for _, members := range []int{1000, 10000, 100000} {
 		dialer, listener := newViewer(0, members), newViewer(1, members)
 		for _, changed := range []int{0, 10} {
@@ -530,7 +531,7 @@ func TestJoiningALargeClusterIsSilent(t *testing.T) {
 	}
 }
 
-func TestMassStartHastensComparisons(t *testing.T) {
+func TestMassStartExpeditesDeltaSyncs(t *testing.T) {
 	v := newViewer(0, 1)
 	v.p.GossipInterval = swim.LAN().GossipInterval
 	join := func(i int) {

@@ -132,7 +132,7 @@ func (b *churnBench) accuse(i int) {
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: b.Member(name).Incarnation, Node: []byte(name), From: []byte("m0")})
 }
 
-func TestLoadKeepsToBytesAndPackets(t *testing.T) {
+func TestHighChurnKeepsToBytesAndPackets(t *testing.T) {
 	testkit.Long(t)
 	const budget = 5 * 3 * 1393 // bytes a second
 	for _, tt := range []struct {
@@ -168,7 +168,7 @@ func TestLoadKeepsToBytesAndPackets(t *testing.T) {
 	}
 }
 
-func TestLoadTakesSteadyChanges(t *testing.T) {
+func TestHighChurnTakesSteadyChanges(t *testing.T) {
 	for _, tt := range []struct {
 		members, rate int
 		want          bool
@@ -261,7 +261,7 @@ func TestShortRecordsGoOnlyToMembersThatReadThem(t *testing.T) {
 	}
 }
 
-func TestNoClassStarvesUnderLoad(t *testing.T) {
+func TestNoClassStarvesInHighChurn(t *testing.T) {
 	b := newChurnBench(t, 1100, 0, nil)
 	b.flow(500, 100, 10*time.Second)
 	b.count()
@@ -319,7 +319,7 @@ func TestLongQueuesLoseWhatWasSentThreeTimes(t *testing.T) {
 	}
 }
 
-func TestLoadLeavesTheDelegateItsPace(t *testing.T) {
+func TestHighChurnLeavesTheDelegateItsRate(t *testing.T) {
 	b := newChurnBench(t, 1100, 0, func(p *swim.Params) { p.UserGossip = true })
 	b.flow(100, 8, time.Second)
 	b.count()
@@ -329,7 +329,7 @@ func TestLoadLeavesTheDelegateItsPace(t *testing.T) {
 	}
 }
 
-func TestPingsCarryAllUpdatesWhenGossipIsSwitchedOffUnderLoad(t *testing.T) {
+func TestPingsCarryAllUpdatesWhenGossipIsSwitchedOffInHighChurn(t *testing.T) {
 	b := newChurnBench(t, 1100, 0, nil)
 	b.flow(100, 8, time.Second)
 	update, p := b.update(1, 8), b.p

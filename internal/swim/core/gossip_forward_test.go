@@ -52,7 +52,7 @@ func floodLanes(t *testing.T, before func(*Core, time.Time), roundTrip func(lane
 	return got
 }
 
-func TestLanesFollowTheirAcks(t *testing.T) {
+func TestForwardingQueuesFollowTheirAcks(t *testing.T) {
 	const top, rounds = 600, 75 // packets in five seconds: of one lane at most, and of all rounds
 	for name, test := range map[string]struct {
 		roundTrip   func(lane uint8, n int) time.Duration
@@ -74,7 +74,7 @@ func TestLanesFollowTheirAcks(t *testing.T) {
 	}
 }
 
-func TestSilentMemberStopsOnlyItsOwnLane(t *testing.T) {
+func TestSilentMemberStopsOnlyItsOwnForwardingQueue(t *testing.T) {
 	got := slices.Sorted(maps.Values(floodLanes(t, func(*Core, time.Time) {}, func(lane uint8, _ int) time.Duration {
 		return noAck * time.Duration(lane/transmit.ForwardQueues)
 	})))
@@ -83,7 +83,7 @@ func TestSilentMemberStopsOnlyItsOwnLane(t *testing.T) {
 	}
 }
 
-func TestLanesFeedNoOverload(t *testing.T) {
+func TestForwardingFeedsNoOverload(t *testing.T) {
 	for name, trouble := range map[string]func(*Core, time.Time){
 		"late probes":       func(s *Core, _ time.Time) { s.health.ObserveLag(time.Second) },
 		"bad health":        func(s *Core, _ time.Time) { s.adjustHealth(1) },

@@ -155,7 +155,7 @@ func TestRequestsRunUpASmallDebt(t *testing.T) {
 }
 
 // The request goes back to where the offer came from, like an ack.
-func TestAnUnheardMemberCanOfferFromItsOwnAddress(t *testing.T) {
+func TestAnUnverifiedMemberCanOfferFromItsOwnAddress(t *testing.T) {
 	b := newChurnBench(t, 10, 0, func(p *swim.Params) { p.Off = 0 })
 	b.now = b.now.Add(2 * verifiedAfter * b.p.ProbeInterval)
 	b.handleAlive(b.now, b.record(10, 1, 8))

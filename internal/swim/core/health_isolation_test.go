@@ -7,7 +7,7 @@ import (
 
 // X7: a node that receives a message only now and then delays the end of a suspicion. Each delay is as long as the
 // node was deaf, and their sum has a limit.
-func TestASuspicionIsPutOffWithinBounds(t *testing.T) {
+func TestIsolatedNodeExtendsASuspicionWithinBounds(t *testing.T) {
 	s, now := crowdedCore(2, nil)
 	accused := s.table.Named("m1")
 	s.suspect(now, accused, suspectMsg{incarnation: 1, from: s.p.Name})

@@ -98,7 +98,7 @@ func TestRecoveryEndsTheLongWaits(t *testing.T) {
 }
 
 // A busy process can miss the deadline of a stream before it has tried it.
-func TestStarvedNodeRepeatsTheStreamOfALastLook(t *testing.T) {
+func TestStarvedNodeRepeatsTheStreamOfAFinalProbe(t *testing.T) {
 	s, now := crowdedCore(20, nil)
 	sp := declareDead(s, now)
 	for i := 0; i < 10 && s.table.Named("m0").State() == swim.Suspect; i++ {
@@ -129,7 +129,7 @@ func runLate(s *Core, began time.Time, done func() bool) time.Duration {
 	return now.Sub(began)
 }
 
-func TestLeaveIsBelievedInAProcessThatKeepsPausing(t *testing.T) {
+func TestLeaveIsAcceptedInAProcessThatKeepsPausing(t *testing.T) {
 	s, now := crowdedCore(20, nil)
 	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m0"), From: []byte("m0")})
 	took := runLate(s, now, s.table.Named("m0").Gone)
@@ -138,7 +138,7 @@ func TestLeaveIsBelievedInAProcessThatKeepsPausing(t *testing.T) {
 	}
 }
 
-func TestRefusedLookEndsInAProcessThatKeepsPausing(t *testing.T) {
+func TestRefusedFinalProbeEndsInAProcessThatKeepsPausing(t *testing.T) {
 	b := newChurnBench(t, 20, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
 	sp := declareDead(b.Core, b.now)
 	b.pass(sp.finalProbe.streamAfter(b.Core))
@@ -148,7 +148,7 @@ func TestRefusedLookEndsInAProcessThatKeepsPausing(t *testing.T) {
 	}
 }
 
-func TestAlarmBeginsAnewAfterAPause(t *testing.T) {
+func TestCrashCheckRestartsAfterAPause(t *testing.T) {
 	b := newChurnBench(t, 8, 0, nil)
 	m := b.table.Named("m1")
 	b.startCrashCheck(b.now, m, true)
@@ -240,7 +240,7 @@ func TestProcessThatKeepsPausingFindsItsOnlyPeerDead(t *testing.T) {
 }
 
 // On a busy network the verdict overtakes the accusation.
-func TestVerdictOfAWitnessCountsAsItsAccusation(t *testing.T) {
+func TestDeadMsgOfAWitnessCountsAsItsSuspectMsg(t *testing.T) {
 	for _, witness := range []bool{false, true} {
 		s, now := starvedCore()
 		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m2"), From: []byte("m1"), Ended: witness})
@@ -255,7 +255,7 @@ func TestVerdictOfAWitnessCountsAsItsAccusation(t *testing.T) {
 	}
 }
 
-func TestVerdictHurriesTheStreamOfALookInProgress(t *testing.T) {
+func TestDeadMsgExpeditesTheStreamOfARunningFinalProbe(t *testing.T) {
 	b := newChurnBench(t, 20, 0, nil)
 	b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
 	b.startFinalProbe(b.now, b.table.Named("m0"))

@@ -69,7 +69,7 @@ func recordOfEarlierRelease(i int) *wire.Alive {
 	return a
 }
 
-func TestUnsetClockBelievesEarlierReleases(t *testing.T) {
+func TestUnsetClockAcceptsEarlierReleases(t *testing.T) {
 	for _, now := range unsetClocks {
 		v, former := startKeyed(0, now, false), recordOfEarlierRelease(0)
 		v.hear(recordOfEarlierRelease(1))

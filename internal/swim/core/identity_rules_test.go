@@ -122,7 +122,7 @@ func TestKeysDecideWhichRecordCounts(t *testing.T) {
 	}
 }
 
-func TestUnsignedVersionsAreDoubted(t *testing.T) {
+func TestUnsignedVersionsAreNotTrusted(t *testing.T) {
 	a := keyedRecord{key: 1}.alive()
 	a.Vsn[2]++
 	if got := afterRecords(true, keyedRecord{key: 1, unsigned: true}).reactionTo(a); got != "asks" {
@@ -166,7 +166,7 @@ func TestSignedLeaveCountsOnceAndOutdatesEarlierRecords(t *testing.T) {
 	}
 }
 
-func TestNodeWithoutAnIdentityBelievesNoKey(t *testing.T) {
+func TestNodeWithoutAnIdentityAcceptsNoKey(t *testing.T) {
 	v := newViewer(0, 1)
 	v.hear(keyedRecord{key: 1}.alive())
 	if v.KeyOf("m1") != nil || v.FallsShort("m1") {

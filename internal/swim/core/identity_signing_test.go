@@ -53,7 +53,7 @@ func TestUpdateWaitsForTheSignatureOfItsOwnMetadata(t *testing.T) {
 	}
 }
 
-func TestOnlyARestartWithALowIncarnationIsAccused(t *testing.T) {
+func TestOnlyARestartWithALowIncarnationIsSuspected(t *testing.T) {
 	for name, tt := range map[string]struct {
 		key     int
 		later   time.Duration

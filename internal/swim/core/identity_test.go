@@ -300,7 +300,7 @@ func (k *keyedCore) checkSignature(a *wire.Alive) {
 
 // A liar has used up the checks of signatures, and the questions to unheard members. Without a certificate the
 // suspect may be invented, at the address of a third party.
-func TestCertifiedNewcomerIsAskedForItsRefutation(t *testing.T) {
+func TestCertifiedNewMemberIsAskedForItsRefutation(t *testing.T) {
 	for _, certified := range []bool{true, false} {
 		v, a := newViewer(0, 10), memberNumber(10, 1, "")
 		v.now, v.p.Identity = v.now.Add(time.Minute), swim.IdentityPolicy{On: true, Authority: certified, Require: true}

@@ -215,7 +215,7 @@ func TestLeaverThatAnswersLateIsStillRemoved(t *testing.T) {
 	}
 }
 
-func TestLeaverLearnsOfNewcomersInOnePacket(t *testing.T) {
+func TestLeaverLearnsOfNewMembersInOnePacket(t *testing.T) {
 	for name, tt := range map[string]struct {
 		members int
 		age     time.Duration

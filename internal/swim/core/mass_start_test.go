@@ -23,7 +23,7 @@ func addLikeSelf(s *Core, now time.Time, name string, x byte) *member {
 	return s.table.Named(name)
 }
 
-func TestStarvedNodeOpensAWireToALastingNeighbour(t *testing.T) {
+func TestStarvedNodeOpensAnIdleConnToALastingNeighbour(t *testing.T) {
 	for lag, want := range map[time.Duration]int{slowLag: 1, starvedLag: 6} {
 		s, now := laggingCore(lag, announcingFlags)
 		addLikeSelf(s, now, "wired", 100)
@@ -72,7 +72,7 @@ func (s *starter) pushPulls(d time.Duration) (partners []string) {
 	return partners
 }
 
-func TestNewcomersThatCannotCompareCauseNoPushPull(t *testing.T) {
+func TestNewMembersWithoutDeltaSyncCauseNoPushPull(t *testing.T) {
 	for _, lag := range []time.Duration{0, starvedLag} {
 		s := newStarter(lag, 5)
 		s.pushPulls(5 * time.Second)

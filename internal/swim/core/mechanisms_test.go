@@ -159,7 +159,7 @@ func TestProbesOfAnIntervalAreBounded(t *testing.T) {
 }
 
 // The ack tells an accused member its state in one message, whether it is suspect, dead or left.
-func TestTellingTheAccusedIsOneMessage(t *testing.T) {
+func TestAttachedStateIsOneMessage(t *testing.T) {
 	for _, state := range []swim.State{swim.Alive, swim.Suspect, swim.Dead, swim.Left} {
 		s, now := crowdedCore(2, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 		b := s.table.Named("m1")
@@ -182,7 +182,7 @@ func TestTellingTheAccusedIsOneMessage(t *testing.T) {
 
 // With a PauseTolerance, about 2(k+1) members probe a suspect at once. So this node probes only a fraction of
 // the suspects.
-func TestFewLookForThemselves(t *testing.T) {
+func TestFewProbeASuspectThemselves(t *testing.T) {
 	s, now := crowdedCore(200, func(p *swim.Params) {
 		p.PauseTolerance, p.PushPullInterval = 1500*time.Millisecond, 0
 		p.Off |= swim.MechFollowUp

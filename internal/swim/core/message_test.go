@@ -25,7 +25,7 @@ func TestDecodeAndHandleKnowTheSameTypes(t *testing.T) {
 }
 
 // A ping that ends deafness makes the probes begin anew, so the ack is not the first packet of that step.
-func TestAckThatEndsDeafnessHasTheSealingOfItsPing(t *testing.T) {
+func TestAckThatEndsIsolationHasTheSealingOfItsPing(t *testing.T) {
 	s, now := crowdedCore(3, nil)
 	for _, m := range s.table.All()[1:] {
 		if detailsOf(m).probe == nil {

@@ -220,7 +220,7 @@ func TestStarvedNodeWaitsForTheLongestSuspicion(t *testing.T) {
 }
 
 // No second copy of a verdict comes, and nobody confirms it. So the first one must count when the node has recovered.
-func TestVerdictCountsWhenStarvationEnds(t *testing.T) {
+func TestDeadMsgAppliesWhenStarvationEnds(t *testing.T) {
 	s, now := crowdedCore(20, nil)
 	m := s.table.Named("m0")
 	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
@@ -353,7 +353,7 @@ func TestStarvedNodeWithADelegateLetsUpdatesGather(t *testing.T) {
 }
 
 // A throttled process is late at each step, and never by a whole pause.
-func TestHelpersThatAreAskedLateGetMoreTime(t *testing.T) {
+func TestIndirectPingsThatAreSentLateGetMoreTime(t *testing.T) {
 	const ms = time.Millisecond
 	for _, tt := range []struct{ late, nacks, lasts time.Duration }{
 		{0, 0, 1000 * ms}, {50 * ms, 0, 1000 * ms}, {200 * ms, 0, 1800 * ms}, {500 * ms, 0, 3000 * ms},

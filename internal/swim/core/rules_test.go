@@ -164,7 +164,7 @@ func TestStaleClaimOfLifeDoesNotLast(t *testing.T) {
 }
 
 // R12 (atomix#962): accusations and deaths add no member to the table.
-func TestAccusationsMakeNobodyKnown(t *testing.T) {
+func TestSuspectMsgsMakeNobodyKnown(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("x"), From: []byte("y")})
 	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("x"), From: []byte("y")})
@@ -190,7 +190,7 @@ func TestMembersWithoutANameAreDropped(t *testing.T) {
 
 // A dead message that does not name its sender is passed on once (found by
 // FuzzCoreMessages), and names too long for a packet are refused.
-func TestNamelessVerdictIsPassedOnOnce(t *testing.T) {
+func TestNamelessDeadMsgIsPassedOnOnce(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	for i := range 5 {
@@ -266,7 +266,7 @@ func TestPortsOfOldSpeakersAreTheirOwn(t *testing.T) {
 
 // R68 (actor-ts#138), H49: forged names make the table grow slowly; members
 // learned of by push/pull are counted apart, so no real member is kept out for long.
-func TestNewcomersByGossipAreBounded(t *testing.T) {
+func TestNewMembersByGossipAreBounded(t *testing.T) {
 	s, now := loneCore(nil)
 	var fx swim.Effects
 	forge := func(from, n int) {
@@ -297,7 +297,7 @@ func TestNewcomersByGossipAreBounded(t *testing.T) {
 }
 
 // In a mass start more newcomers come than a non-member may invent. Their answers show that they are real.
-func TestNewcomersThatAnswerMakeRoom(t *testing.T) {
+func TestNewMembersThatAnswerMakeRoom(t *testing.T) {
 	for _, test := range []struct{ answerEvery, want int }{
 		{0, admit.MaxNewMembers},
 		{admit.EarnedByAnswer, admit.MaxNewMembers + admit.MaxEarned},
@@ -323,7 +323,7 @@ func TestNewcomersThatAnswerMakeRoom(t *testing.T) {
 
 // One push/pull of a non-member must not fill the table for hours. A node that joins this one is admitted all
 // the same, and a join of this node has no limit.
-func TestNewcomersByPushPullAreBounded(t *testing.T) {
+func TestNewMembersByPushPullAreBounded(t *testing.T) {
 	s, now := loneCore(nil)
 	merge := func(asked bool, names string, n int) (came int) {
 		var table []wire.NodeState
@@ -391,7 +391,7 @@ func TestLeaveMessagesFitIntoAPacket(t *testing.T) {
 
 // Serf tells a newcomer, in the user state of its join, which events are too old for it. The newcomer would take
 // an old event for a new one if the event arrived before that state.
-func TestNewcomersGetUserMessagesAfterTheirJoin(t *testing.T) {
+func TestNewMembersGetUserMessagesAfterTheirJoin(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.UserGossip = true })
 	var fx swim.Effects
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -417,7 +417,7 @@ func TestNewcomersGetUserMessagesAfterTheirJoin(t *testing.T) {
 
 // Quick rounds to the other members must not use up a broadcast before a newcomer may have it. A newcomer
 // that reads short records needs no such care.
-func TestBroadcastsWaitForANewcomer(t *testing.T) {
+func TestBroadcastsWaitForANewMember(t *testing.T) {
 	for _, flags := range []byte{0, swim.FlagShort} {
 		s, now := loneCore(func(p *swim.Params) { p.UserGossip = true })
 		s.handleAlive(now, testkit.Alive("b", 1, 2))

@@ -9,7 +9,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-func TestVersion2GoesToLivingMembersThatAskForIt(t *testing.T) {
+func TestVersion2GoesToLiveMembersThatAskForIt(t *testing.T) {
 	v := newViewer(0, 1)
 	v.AnnounceFlag(v.now, swim.FlagSeal2, true)
 	check := func(name string, stream, packet swim.Sealing) {
@@ -76,7 +76,7 @@ func TestMessageThatMayBeAReplayBringsNoRecord(t *testing.T) {
 	}
 }
 
-func TestOnlyRefutationsAndNewAccusationsOfTheNodeAreSafeToReplay(t *testing.T) {
+func TestOnlyRefutationsAndNewSuspicionsOfTheNodeAreSafeToReplay(t *testing.T) {
 	v := afterRecords(true, keyedRecord{key: 1})
 	check := func(m swim.Message, want bool) {
 		t.Helper()
@@ -125,7 +125,7 @@ func TestChallengeAndProofReachTheirRecipient(t *testing.T) {
 	}
 }
 
-func TestReplayedAckDoesNotShowThatTheNodeHearsOthers(t *testing.T) {
+func TestReplayedAckDoesNotEndIsolation(t *testing.T) {
 	v := newViewer(0, 2)
 	before := v.health
 	v.HandleUnproven(v.now.Add(time.Minute), &swim.Message{Type: wire.TypeAck, Sealing: swim.SealNew, Ack: wire.Ack{SeqNo: 1}})

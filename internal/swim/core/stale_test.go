@@ -24,7 +24,7 @@ func TestSilentNodeDoesNotLookAlone(t *testing.T) {
 	}
 }
 
-func TestComparisonAfterASilenceMarksMembers(t *testing.T) {
+func TestDeltaSyncAfterASilenceMarksMembers(t *testing.T) {
 	s, now := crowdedCore(5, nil)
 	s.observeReception(now)
 	entries := s.AppendEntries(nil)

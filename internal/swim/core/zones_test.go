@@ -52,7 +52,7 @@ func unzonedCore(zones []string, change func(*swim.Params)) (*Core, time.Time) {
 
 func zoneOf(s *Core, name string) string { return string(s.table.Named(name).Record().Meta) }
 
-func TestZoningCountsLivingMembersAndNamesTheSelection(t *testing.T) {
+func TestZoningCountsLiveMembersAndNamesTheSelection(t *testing.T) {
 	s, now := zonedCore([]string{"a", "b", ""}, func(*swim.Params) {})
 	for _, name := range []string{"m0", "m2"} {
 		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte(name), From: []byte(name)})
@@ -145,7 +145,7 @@ func TestSecondRoundHasATargetInThePatternOfAll(t *testing.T) {
 	}
 }
 
-func TestOneHelperIsFromAThirdZone(t *testing.T) {
+func TestOneIndirectPingPeerIsFromAThirdZone(t *testing.T) {
 	liar := slices.Repeat([]string{"a", "b"}, 45)
 	liar[0] = "c"
 	for name, tt := range map[string]struct {

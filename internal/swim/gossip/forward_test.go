@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/transmit"
 )
 
-func TestLaneForgetsARoundTripOfLongAgo(t *testing.T) {
+func TestForwardingForgetsARoundTripOfLongAgo(t *testing.T) {
 	params := swim.LAN()
 	now := time.Unix(1_000_000, 0)
 	p, rng := NewPacer(&params, nil), rand.New(rand.NewPCG(1, 1))

@@ -131,7 +131,7 @@ func TestRecentSeedGetsTheNextFreeAttempt(t *testing.T) {
 	}
 }
 
-func TestOldestResidentGoes(t *testing.T) {
+func TestOldestSeedNodeGoes(t *testing.T) {
 	h, now := loneSearch()
 	h.RememberSeeds(now, []swim.Seed{{Arg: "service"}})
 	for i := range 2 * maxSeedNodes {

@@ -44,7 +44,7 @@ func TestSeedsRememberedAreBounded(t *testing.T) {
 }
 
 // Anybody can invent a member at the address of a seed that does not run yet.
-func TestInventedMembersEndNoSearchForASeed(t *testing.T) {
+func TestForgedMembersEndNoSearchForASeed(t *testing.T) {
 	h, now := loneSearch()
 	h.join(now, "b", 2)
 	h.RememberSeeds(now, []swim.Seed{{Arg: "10.0.0.9", Addr: netip.MustParseAddrPort("10.0.0.9:7946")}})
@@ -57,7 +57,7 @@ func TestInventedMembersEndNoSearchForASeed(t *testing.T) {
 }
 
 // A member is invented at the address of a seed that has not started yet, or that is a member. Then package serf is told that it has left.
-func TestForgettingAnInventedMemberKeepsTheSeed(t *testing.T) {
+func TestForgettingAForgedMemberKeepsTheSeed(t *testing.T) {
 	for _, started := range []bool{false, true} {
 		h, now := loneSearch()
 		if started {
@@ -73,7 +73,7 @@ func TestForgettingAnInventedMemberKeepsTheSeed(t *testing.T) {
 
 // If invented members could push a lost member out of the search, the sides of a partition would stay apart for
 // ever.
-func TestInventedMembersEndNoSearchForALostOne(t *testing.T) {
+func TestForgedMembersEndNoSearchForALostOne(t *testing.T) {
 	h, now := loneSearch()
 	b := h.join(now, "b", 2)
 	b.RTT.Observe(time.Millisecond)
@@ -149,7 +149,7 @@ func (h *Search) pingsUntil(end time.Time) (pings int) {
 	return pings
 }
 
-func TestNewNodeIsNoSeedAndSeeksNobody(t *testing.T) {
+func TestNewNodeIsNoSeedAndReconnectsToNobody(t *testing.T) {
 	if h, now := loneSearch(); h.OnlyOwnSeeds() || h.PingIsDue(now) {
 		t.Errorf("its own seed: %v; a ping is due: %v", h.OnlyOwnSeeds(), h.PingIsDue(now))
 	}

@@ -52,7 +52,7 @@ func TestHowAnswersCountInACheck(t *testing.T) {
 	}
 }
 
-func TestPaceAndPathOfTheNextPing(t *testing.T) {
+func TestTimeAndPathOfTheNextPing(t *testing.T) {
 	const quick, slow = time.Second / 32, time.Second / 2
 	n := newNode(8)
 	for _, tc := range []struct {

@@ -31,7 +31,7 @@ func judged(k kind, pause time.Duration, pings string, edit func(*check)) checkR
 	return undecided
 }
 
-func TestVerdicts(t *testing.T) {
+func TestResults(t *testing.T) {
 	const quick, slow = time.Second / 32, time.Second / 4
 	n := strings.Repeat
 	sick := n("....a", 30)

@@ -193,7 +193,7 @@ func settledCheck(k kind, at time.Duration, pings string) *check {
 	return c
 }
 
-func TestLeastEvidenceForAVerdict(t *testing.T) {
+func TestLeastEvidenceForAResult(t *testing.T) {
 	const s = time.Second
 	n := strings.Repeat
 	twelve := n("N", 11) + "R"

@@ -20,8 +20,8 @@ func reconcilerOf(n int, now time.Time) Reconciler {
 	return New(backport.New(swim.LAN()), members, rand.New(rand.NewPCG(4, 4)))
 }
 
-// TestPushPullPause has the examples of the scaling of PushPullInterval.
-func TestPushPullPause(t *testing.T) {
+// TestDelayBetweenPushPulls has the examples of the scaling of PushPullInterval.
+func TestDelayBetweenPushPulls(t *testing.T) {
 	for n, times := range map[int]time.Duration{1: 1, 32: 1, 33: 2, 64: 2, 65: 3, 128: 3, 129: 4, 256: 4, 1000: 6} {
 		r := reconcilerOf(n, time.Unix(0, 0))
 		if got := r.Interval(); got != times*30*time.Second {

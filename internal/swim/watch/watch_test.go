@@ -16,7 +16,7 @@ func TestSilenceCausesOneProbeInAPause(t *testing.T) {
 	}
 }
 
-func TestNegativeTimeoutLeavesTheVerdictToPhi(t *testing.T) {
+func TestNegativeTimeoutLeavesTheDecisionToPhi(t *testing.T) {
 	for timeout, want := range map[time.Duration]string{-1: "phi", 0: "timeout", time.Hour: "phi"} {
 		w := Watch[any]{p: swim.WatchParams{Phi: 8, Timeout: timeout}, deviations: 1000, beat: new(Heartbeat[any])}
 		if limit, by := w.limit(); by != want {

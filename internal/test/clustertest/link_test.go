@@ -12,7 +12,7 @@ import (
 
 // A member that receives nothing believes that all others have failed, and can still tell
 // them so. They must not believe it.
-func TestClusterDeafMemberConvincesNobody(t *testing.T) {
+func TestClusterIsolatedMemberConvincesNobody(t *testing.T) {
 	inCluster(t, 8, nil, func(t *testing.T, c *cluster) {
 		deaf := c.remove(7)
 		c.network.Cut(memberlisttest.Any, deaf.name)

@@ -118,7 +118,7 @@ func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, lea
 	return l, old, records, r.leaveMessage
 }
 
-func TestRecordingOfAFormerProcessCountsForNothing(t *testing.T) {
+func TestReplayOfAFormerProcessHasNoEffect(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	for _, where := range []string{"same address", "new address"} {
@@ -177,7 +177,7 @@ func TestNameReturnsToAnOwnerWithTheSameKey(t *testing.T) {
 
 // Any member can go silent on purpose, so that the others search for it. That search ends with a join. The number
 // of signature checks for the table of that join must have a limit too.
-func TestLostLiarGetsFewChecks(t *testing.T) {
+func TestLostMaliciousMemberGetsFewChecks(t *testing.T) {
 	sink := metertest.NewSink(t)
 	inCluster(t, 3, func(conf *memberlist.Config) {
 		authorityRequired.edit(conf)
@@ -226,7 +226,7 @@ func TestLostLiarGetsFewChecks(t *testing.T) {
 }
 
 // The liar fills the gossip with accusations, and leaves and returns all the time.
-func TestLiarCausesNoJoinStorm(t *testing.T) {
+func TestMaliciousMemberCausesNoMassJoin(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	inCluster(t, 10, authorityRequired.edit, func(t *testing.T, c *cluster) {
@@ -290,7 +290,7 @@ func TestCopyOfAnIdentityLearnsThatItsNameIsTaken(t *testing.T) {
 }
 
 // The member has crashed and come back at another address, and the liar has got the old one.
-func TestLiarAtAFormerAddressGetsNoName(t *testing.T) {
+func TestMaliciousMemberAtAFormerAddressGetsNoName(t *testing.T) {
 	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
 		l := c.startLiar()
 		old := c.crash(1)
@@ -309,7 +309,7 @@ func TestLiarAtAFormerAddressGetsNoName(t *testing.T) {
 }
 
 // Acks are not signed. With five members the liar is one of the three helpers of every probe.
-func TestLyingHelperHidesACrashOnlyInASmallCluster(t *testing.T) {
+func TestForgedIndirectAcksHideACrashOnlyInASmallCluster(t *testing.T) {
 	edit := func(conf *memberlist.Config) {
 		authorityRequired.edit(conf)
 		if conf.Name == "liar" {
@@ -338,7 +338,7 @@ func TestLyingHelperHidesACrashOnlyInASmallCluster(t *testing.T) {
 
 // Nodes keep nothing of a member that they have forgotten, so a recording brings it back. It then fails again and
 // again, and the nodes hold its next process down.
-func TestRecordingOfAForgottenMemberDelaysItsReturn(t *testing.T) {
+func TestReplayOfAForgottenMemberDelaysItsReturn(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l, old, records, _ := c.recordALife()
 		for range 3 {
@@ -356,7 +356,7 @@ func TestRecordingOfAForgottenMemberDelaysItsReturn(t *testing.T) {
 
 // With a forged witness, a forged verdict takes effect after ProbeTimeout. The liar then gets the name, unless
 // names need a certificate.
-func TestLiarRemovesAMemberThatPauses(t *testing.T) {
+func TestMaliciousMemberRemovesAMemberThatPauses(t *testing.T) {
 	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
 		l, victim := c.startLiar(), c.remove(1)
 		id := &memberlist.Identity{Key: keyOf("liar", 0)}
@@ -377,7 +377,7 @@ func TestLiarRemovesAMemberThatPauses(t *testing.T) {
 }
 
 // The liar replays the records of the former process one after the other, so that this process seems to refute.
-func TestRecordingOfAForgottenMemberKeepsNoSuccessorOut(t *testing.T) {
+func TestReplayOfAForgottenMemberKeepsNoSuccessorOut(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l, old, records, _ := c.recordALife()
 		l.say(records[0])

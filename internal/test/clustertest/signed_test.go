@@ -195,7 +195,7 @@ func TestMemberCannotSpeakForAnother(t *testing.T) {
 	})
 }
 
-func TestLiarCannotHideACrash(t *testing.T) {
+func TestMaliciousMemberCannotHideACrash(t *testing.T) {
 	eachTrust(t, 5, func(t *testing.T, c *cluster, tr trust) {
 		l := c.startLiar()
 		l.say(recordOf(c.members[1], highIncarnations()[2], "")) // takes the victim to the limit
@@ -218,7 +218,7 @@ func TestLiarCannotHideACrash(t *testing.T) {
 }
 
 // The liar is a member, and invents members at its own address. It has a certificate only for its own name.
-func TestAuthorityKeepsInventedMembersOut(t *testing.T) {
+func TestAuthorityKeepsForgedMembersOut(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l := c.startLiar()
 		for i := range 50 {
@@ -237,7 +237,7 @@ func TestAuthorityKeepsInventedMembersOut(t *testing.T) {
 	})
 }
 
-func TestLiarCannotGiveAMemberAKey(t *testing.T) {
+func TestMaliciousMemberCannotGiveAMemberAKey(t *testing.T) {
 	inCluster(t, 4, firstUse.edit, func(t *testing.T, c *cluster) {
 		victim := c.startWith("old", nil, c.network.Transport("old"))
 		victim.join(c.members[0])

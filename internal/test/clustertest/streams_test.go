@@ -289,7 +289,7 @@ func (s *gappedStream) Read(b []byte) (int, error) {
 	return s.Conn.Read(b)
 }
 
-func TestWiresStayOpenAfterAnEmptyRead(t *testing.T) {
+func TestIdleConnsStayOpenAfterAnEmptyRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{})
 		defer network.Close()

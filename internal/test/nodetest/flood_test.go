@@ -33,7 +33,7 @@ const (
 // maxStreamsPerSource is how many streams of one host a node serves at once.
 const maxStreamsPerSource = maxStreams / 2
 
-func TestFloodsChangeNoVerdict(t *testing.T) {
+func TestFloodsCauseNoFalseDeath(t *testing.T) {
 	testkit.Slow(t)
 	forged := new(atomic.Uint32)
 	name := func() []byte { return fmt.Appendf(nil, "forged%d", forged.Add(1)) }

@@ -90,7 +90,7 @@ func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 
 // The node does not gossip an unsigned leave message of a member with a key. So the member can refute the
 // leave message only if the node asks it.
-func TestNewcomerIsAskedAboutItsLeaveMessage(t *testing.T) {
+func TestNewMemberIsAskedAboutItsLeaveMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)
 		time.Sleep(time.Second)
@@ -157,7 +157,7 @@ func TestSignedRecordsNeedNoRightClock(t *testing.T) {
 }
 
 // The liar's record arrives first. It has the member's true key and a late start, but no signature.
-func TestUnsignedStartIsNotBelieved(t *testing.T) {
+func TestUnsignedStartIsNotAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)
 		forged, real := SignedRecord("new", 1000, id), SignedRecord("new", 1, id)

@@ -25,7 +25,7 @@ func askForWire(t *testing.T, m *memberlist.Memberlist, tap *TapTransport) wire.
 	return wire.Type(answer[0])
 }
 
-func TestWireOfANonMemberIsRefusedAndNoWireHoldsUpShutdown(t *testing.T) {
+func TestIdleConnOfANonMemberIsRefusedAndNoneHoldsUpShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := TapConfig("a")
 		c.Wires, c.ProbeInterval = 2, time.Second

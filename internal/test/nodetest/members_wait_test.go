@@ -105,7 +105,7 @@ func TestListedMembersAreSetUp(t *testing.T) {
 	}
 }
 
-func TestFirstWaitInVainIsLoggedOnce(t *testing.T) {
+func TestFirstWaitThatTimesOutIsLoggedOnce(t *testing.T) {
 	for configured, limits := range map[time.Duration][]time.Duration{
 		0:               {time.Second, time.Second, time.Second},
 		3 * time.Second: {3 * time.Second, 3 * time.Second, 3 * time.Second},

@@ -52,7 +52,7 @@ func wantAgreement(w *nodetest.Crowded, metric string) {
 
 const bothStates = "LocalState false, MergeRemoteState 01 | LocalState false, MergeRemoteState 00"
 
-func TestComparisonInEveryFraming(t *testing.T) {
+func TestDeltaSyncInEveryFraming(t *testing.T) {
 	for name, change := range map[string]func(*memberlist.Config){
 		"compressed":   func(*memberlist.Config) {},
 		"uncompressed": func(c *memberlist.Config) { c.EnableCompression = false },
@@ -113,7 +113,7 @@ func TestExtraRoundCostsLittleAndCallsNoDelegate(t *testing.T) {
 	})
 }
 
-func TestComparisonAsksTheAliveDelegateEachTime(t *testing.T) {
+func TestDeltaSyncAsksTheAliveDelegateEachTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var refuses atomic.Bool
 		veto := &nodetest.UserDelegate{Refuse: func(call string) error {
@@ -176,7 +176,7 @@ func TestEqualStateDigestsSpareTheCalls(t *testing.T) {
 }
 
 // A node of another cluster may have got the address of a member.
-func TestComparisonMergesNothingOfAnotherCluster(t *testing.T) {
+func TestDeltaSyncMergesNothingOfAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := new(memberlist.MockNetwork)
 		var users [4]nodetest.UserDelegate
@@ -202,7 +202,7 @@ func TestComparisonMergesNothingOfAnotherCluster(t *testing.T) {
 	})
 }
 
-func TestComparisonCarriesSignedRecords(t *testing.T) {
+func TestDeltaSyncCarriesSignedRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := nodetest.Pair(t, func(i int, c *memberlist.Config) {
 			nodetest.Quiet(c)
@@ -225,7 +225,7 @@ func TestComparisonCarriesSignedRecords(t *testing.T) {
 	})
 }
 
-func TestListenerEndsABrokenComparison(t *testing.T) {
+func TestListenerEndsABrokenDeltaSync(t *testing.T) {
 	hello := nodetest.SyncFrame(wire.Sync{Kind: wire.SyncHello, Members: 202, Ask: 16})
 	for name, c := range map[string]struct {
 		frames [][]byte
@@ -314,7 +314,7 @@ func TestAnswerToAHelloCannotPassForAJoin(t *testing.T) {
 }
 
 // v0.7.0 reads no digest, so it must get the state itself.
-func TestMemberThatDoesNotCompareGetsTheStateOfADigester(t *testing.T) {
+func TestMemberWithoutDeltaSyncGetsTheStateOfADigester(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answer := append(nodetest.StateOf(nodetest.Friend).Append(wire.PushPullHeader{Nodes: 1, UserStateLen: 1}.Append(nil)), 7)
 		user, received := &nodetest.UserDelegate{State: []byte("my state")}, make(chan []byte, 2)

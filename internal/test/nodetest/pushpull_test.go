@@ -104,7 +104,7 @@ func TestJoinBlamesSlowLocalState(t *testing.T) {
 }
 
 // Dialers that send a hello and then nothing must not keep other nodes from joining.
-func TestSilentComparisonsHoldNoPlace(t *testing.T) {
+func TestSilentDeltaSyncsHoldNoSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := NewCrowded(t, nil)
 		for range maxPushPulls {

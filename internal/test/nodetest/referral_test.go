@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-func TestBusySeedRefersNewcomers(t *testing.T) {
+func TestBusySeedRefersJoiningNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := NewBusySeed(t)
 		for i, want := range []int{1002, 1003, 1004, 1005, 1006, 1002, 1002, 1009, 1002} { // 1002 is the member's table too

@@ -64,7 +64,7 @@ func TestSenderIsToldBeyondTheStatedRate(t *testing.T) {
 	}
 }
 
-func TestLaneThatStandsStillCountsItsLosses(t *testing.T) {
+func TestForwardingQueueThatStandsStillCountsItsLosses(t *testing.T) {
 	s := among(100)
 	s.send(1000, 5*time.Second, transmit.ForwardQueues-1)
 	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Reason != QueueFull || drops[0].Count != 5000-s.p.MaxQueueDepth {
@@ -72,7 +72,7 @@ func TestLaneThatStandsStillCountsItsLosses(t *testing.T) {
 	}
 }
 
-func TestLaneThatStandsStillEndsAfterTheFlood(t *testing.T) {
+func TestForwardingQueueThatStandsStillEndsAfterTheFlood(t *testing.T) {
 	s := among(100)
 	s.send(1000, time.Second, transmit.ForwardQueues-1)
 	s.do("wait", "", 120)
@@ -81,7 +81,7 @@ func TestLaneThatStandsStillEndsAfterTheFlood(t *testing.T) {
 	}
 }
 
-func TestRoundsCarryEventsOnlyIfMostLanesDoNot(t *testing.T) {
+func TestRoundsCarryEventsOnlyIfMostForwardingQueuesDoNot(t *testing.T) {
 	for lanes, want := range map[int]bool{transmit.ForwardQueues / 2: true, transmit.ForwardQueues/2 + 1: false} {
 		s := among(100)
 		s.send(1000, time.Second, lanes)

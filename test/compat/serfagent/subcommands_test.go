@@ -102,7 +102,7 @@ func sameOutcome(t *testing.T, rpc string, lines ...string) {
 	}
 }
 
-func TestVerbsWithoutAnAgent(t *testing.T) {
+func TestSubcommandsWithoutAnAgent(t *testing.T) {
 	t.Parallel()
 	const nowhere = "no-port" // fails before anything is dialed
 	sameOutcome(t, nowhere, "", "-h", "--help", "help", "-x", "-version", "-- members", "nonsense -h", "-h members", "event a -help", "members --h",
@@ -138,9 +138,10 @@ func TestVerbsWithoutAnAgent(t *testing.T) {
 	}
 }
 
-// TestVerbsWithEitherAgent gives each line to both commands, so a line must have the same outcome when it is repeated.
-// Serf's command orders members, tags, keys and answers by chance, so no line prints more than one.
-func TestVerbsWithEitherAgent(t *testing.T) {
+// TestSubcommandsWithEitherAgent gives each line to both commands, so a line must have the same
+// outcome when it is repeated. Serf's command orders members, tags, keys and answers by chance, so
+// no line prints more than one.
+func TestSubcommandsWithEitherAgent(t *testing.T) {
 	t.Parallel()
 	const oldKey, newKey = "AAAAAAAAAAAAAAAAAAAAAA==", "BBBBBBBBBBBBBBBBBBBBBA=="
 	for name, ourAgent := range map[string]bool{"serf": false, "ours": true} {

@@ -284,7 +284,7 @@ func depart(names string) func(*group) {
 	}
 }
 
-func TestWhoGetsASeat(t *testing.T) {
+func TestWhoBecomesAVoter(t *testing.T) {
 	outcomes(t, asItIs, (*group).nextCommittee, map[string]when{
 		"": {
 			"all is well": asItIs, "all leave": depart("abcde"), "a leaving voter completes three": depart("bde"),
@@ -344,7 +344,7 @@ func TestOnlyAHealthyVoterInheritsTheOffice(t *testing.T) {
 	})
 }
 
-func TestNewProcessSharesASingleSeatWithAnOlderOne(t *testing.T) {
+func TestNewProcessVotesBesideAnOlderSingleVoter(t *testing.T) {
 	for _, tc := range []struct {
 		age, older time.Duration
 		want       string

@@ -124,7 +124,7 @@ func TestCrashLoopCostsTenSecondsAtMost(t *testing.T) {
 	}
 }
 
-func TestSingleVoterInACrashLoopLosesItsSeat(t *testing.T) {
+func TestSingleVoterInACrashLoopLosesItsVote(t *testing.T) {
 	for kind := range 4 {
 		seeds(t, fmt.Sprint(kind), 20, func(t *testing.T, seed int) {
 			w := newWorld(t, seed, 2).withJobs(25)
@@ -234,7 +234,7 @@ func TestDrainingMembersGiveUpTheQuorum(t *testing.T) {
 	}
 }
 
-func TestSeatOfADrainingMemberGoesToTheYoungest(t *testing.T) {
+func TestVoteOfADrainingMemberGoesToTheYoungest(t *testing.T) {
 	w := newWorld(t, 1, 8).withJobs(64).boot(8)
 	young := w.start(8)
 	w.sleep(second)
@@ -244,7 +244,7 @@ func TestSeatOfADrainingMemberGoesToTheYoungest(t *testing.T) {
 	w.within(lease, "the new voter", func() bool { return isVoter(young) })
 }
 
-func TestStandbyMembersWithDirKeepTheirSeats(t *testing.T) {
+func TestStandbyMembersWithDirStayVoters(t *testing.T) {
 	w := newWorld(t, 1, 3)
 	w.conf.Durable, w.conf.Standby = true, true
 	gateways := slices.Clone(w.boot(3).hosts)

@@ -253,7 +253,7 @@ func TestVoterWithAFullDiskIsReplaced(t *testing.T) {
 	}
 }
 
-func TestRestoredFileCostsTheSeat(t *testing.T) {
+func TestRestoredFileCostsTheVote(t *testing.T) {
 	w := newWorld(t, 1, 3)
 	w.conf.Durable = true
 	backup := w.boot(3).files[name(2)]

@@ -254,7 +254,7 @@ func TestCheckerNoticesBrokenRules(t *testing.T) {
 }
 
 // A voter restarts empty beside one that has missed a view. If it took its old seat, the two would decide that view again.
-func TestSeatNeedsItsState(t *testing.T) {
+func TestVoterNeedsItsState(t *testing.T) {
 	for _, broken := range []bool{false, true} {
 		w := newWorld(t, 1, 3).boot(3)
 		w.strict = !broken

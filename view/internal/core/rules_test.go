@@ -27,7 +27,7 @@ func soleMember(keys ...string) (*Core, *member) {
 	return c, m
 }
 
-func TestOnlyAMemberThatWantsNoPlaceAbstains(t *testing.T) {
+func TestOnlyAMemberThatWantsNoMembershipAbstains(t *testing.T) {
 	c, m := soleMember("job")
 	expect := func(when string, want bool) {
 		t.Helper()

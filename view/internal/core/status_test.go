@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestStatusShowsTheVotersThatBlockAChangeOfSeats(t *testing.T) {
+func TestStatusShowsTheVotersThatBlockAChangeOfVoters(t *testing.T) {
 	shrinking := func(g *group) {
 		g.loseGroup()
 		g.summary.VoterSet, g.summary.Outgoing = g.summary.VoterSet[:1], g.summary.VoterSet

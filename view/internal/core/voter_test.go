@@ -39,7 +39,7 @@ func TestMalformedRaftMessageIsDropped(t *testing.T) {
 	}
 }
 
-func TestVoterDoesNotAnswerForItsFormerSeat(t *testing.T) {
+func TestVoterDoesNotAnswerForItsFormerID(t *testing.T) {
 	for seat, want := range map[uint64]string{1: "", 4: "b"} {
 		g := newGroup("abc")
 		g.voter = newVoter(&g.node, 4, emptyLog())
@@ -70,7 +70,7 @@ func TestWhatPostponesAnElection(t *testing.T) {
 	})
 }
 
-func TestWhichChangeOfPeersHastensAnElection(t *testing.T) {
+func TestWhichChangeOfPeersExpeditesAnElection(t *testing.T) {
 	peers := func(before, after string) func(*group) {
 		return func(g *group) {
 			g.peers = strings.Split(before, "")

@@ -66,7 +66,7 @@ func TestCoordinatorLeavesWhileAllOthersDrain(t *testing.T) {
 	w.within(lease, "the end of its Leave", func() bool { return first.Progress().Left })
 }
 
-func TestStandbyAndOverdueMembersKeepTheirSeats(t *testing.T) {
+func TestStandbyAndOverdueMembersStayVoters(t *testing.T) {
 	for _, stubborn := range []bool{false, true} {
 		w := newWorld(t, 1, 3).withJobs(64).boot(3)
 		for _, h := range w.hosts[:2] {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestRehearsalFailsIfNoHostCouldCreateTheMember(t *testing.T) {
+func TestDryRunFailsIfNoHostCouldCreateTheMember(t *testing.T) {
 	o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off"), environment{}.lookup)
 	if err != nil {
 		t.Fatal(err)
@@ -17,7 +17,7 @@ func TestRehearsalFailsIfNoHostCouldCreateTheMember(t *testing.T) {
 	}
 }
 
-func TestRehearsalDoesNotWarnOfItsOwnShutdown(t *testing.T) {
+func TestDryRunDoesNotWarnOfItsOwnShutdown(t *testing.T) {
 	o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off"), environment{}.lookup)
 	if err != nil {
 		t.Fatal(err)

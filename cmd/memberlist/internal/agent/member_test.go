@@ -14,7 +14,7 @@ import (
 	"github.com/swimguard/memberlist/status"
 )
 
-func TestConflictIsRepeatedOnlyAfterAPause(t *testing.T) {
+func TestConflictIsRepeatedOnlyAfterAGap(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
 		a, in := open("a", ""), inbox{conflicts: make(chan status.Event, 1)}
 		go a.eventLoop(in)
@@ -69,7 +69,7 @@ func TestStartLineNamesTheProtection(t *testing.T) {
 	})
 }
 
-func TestRehearsalAcceptsSeedsThatMayWork(t *testing.T) {
+func TestDryRunAcceptsSeedsThatMayWork(t *testing.T) {
 	r := dryRun{log: slog.New(slog.DiscardHandler)}
 	for _, tt := range []struct {
 		found []string

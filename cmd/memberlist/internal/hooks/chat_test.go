@@ -73,7 +73,7 @@ func TestSlack(t *testing.T) {
 	})
 }
 
-func TestSlacksPaceDropsNothingAtAStop(t *testing.T) {
+func TestSlacksRateLimitDropsNothingAtAStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, requests := newRig(t, "slack:http://h"), 0
 		r.server = func(http.ResponseWriter, *http.Request) { requests++ }

@@ -132,7 +132,7 @@ func TestNoKeyTravelsInTheClear(t *testing.T) {
 	})
 }
 
-func TestSilentNonMembersLoseTheirPlaces(t *testing.T) {
+func TestSilentNonMembersLoseTheirSlots(t *testing.T) {
 	withServer(t, func(t *testing.T, s *Server) {
 		idle := login(t.Context(), t, s)
 		for range MaxClients {
