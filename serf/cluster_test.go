@@ -162,8 +162,8 @@ func (n *node) logged(text string) int {
 	return strings.Count(n.lines.String(), text)
 }
 
-// invented returns a node at 10.0.0.host that does not run.
-func invented(name string, host byte) *memberlist.Node {
+// absentNode returns a node at 10.0.0.host that does not run.
+func absentNode(name string, host byte) *memberlist.Node {
 	return &memberlist.Node{Name: name, Addr: net.IP{10, 0, 0, host}, Port: 7946, PMin: 1, PMax: 5, PCur: 2, DMin: 2, DMax: 5, DCur: 5}
 }
 

@@ -181,9 +181,9 @@ func TestKeysRotateWhileANewcomerIsUnconfirmed(t *testing.T) {
 	run(t, func(c cluster) {
 		confirm := func(conf *Config) { conf.MemberlistConfig.ConfirmNewcomers = true }
 		nodes := c.form(3, withOldKey, confirm)
-		newcomer := c.start("new", withOldKey, confirm)
+		newMember := c.start("new", withOldKey, confirm)
 		c.SetLink("new", "n0", memberlisttest.Faults{Latency: 900 * time.Millisecond})
-		c.must(errorOf(newcomer.Join([]string{nodes[1].list.LocalNode().Address()}, false)))
+		c.must(errorOf(newMember.Join([]string{nodes[1].list.LocalNode().Address()}, false)))
 		pass(500 * time.Millisecond)
 		c.allSee(nodes[:1], "new", StatusNone)
 		keys := nodes[0].KeyManager()
@@ -208,7 +208,7 @@ func TestHiddenMemberThatLeavesWithoutAnIntentHasLeft(t *testing.T) {
 
 func TestLeaveThatOvertakesTheEventOfAHidingCounts(t *testing.T) {
 	run(t, func(c cluster) {
-		n, x := c.form(1)[0], invented("x", 9)
+		n, x := c.form(1)[0], absentNode("x", 9)
 		n.below().NotifyJoin(x)
 		left, hidden := *x, *x
 		left.State, hidden.State = memberlist.StateLeft, memberlist.StateDead

@@ -211,7 +211,7 @@ func TestOwnerOfANameIsNeverStopped(t *testing.T) {
 	testkit.Heavy(t)
 	run(t, func(c cluster) {
 		lone := c.start("lone")
-		lone.below().NotifyConflict(invented("lone", 66), lone.Memberlist().LocalNode())
+		lone.below().NotifyConflict(absentNode("lone", 66), lone.Memberlist().LocalNode())
 
 		nodes := c.form(4)
 		c.isolate(nodes[0], nodes[1:])
@@ -392,7 +392,7 @@ func TestSharedSnapshotIsLogged(t *testing.T) {
 func TestLeaveOfANamesakeEndsNoSearchForASeed(t *testing.T) {
 	run(t, func(c cluster) {
 		const seed = "10.0.0.2" // the address of the next node
-		n, fake := c.start("n"), invented(seed, 66)
+		n, fake := c.start("n"), absentNode(seed, 66)
 		n.Join([]string{seed}, false)
 		n.below().NotifyJoin(fake)
 		n.below().NotifyLeave(fake)

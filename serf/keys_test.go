@@ -154,7 +154,7 @@ func TestNonMemberChangesNoKeyThroughAMemberThatAcceptsPlaintext(t *testing.T) {
 func TestNoListOfKeysTravelsInPlaintext(t *testing.T) {
 	run(t, func(c cluster) {
 		o := c.observe(withOldKey, func(conf *Config) { conf.MemberlistConfig.GossipVerifyOutgoing = false })
-		asker := invented("asker", 2)
+		asker := absentNode("asker", 2)
 		o.below().NotifyJoin(asker)
 		o.below().NotifyMsg((&message.Query{SourceNode: asker.Name, Addr: asker.Addr, Port: asker.Port, Timeout: time.Second, Name: queryListKeys}).Encode())
 		if own := drain(o.packets); len(own) != 1 || !bytes.Contains(own[0].Hex, []byte("plaintext")) || bytes.Contains(own[0].Hex, []byte(oldKey)) {
@@ -171,9 +171,9 @@ func TestNoListOfKeysTravelsInPlaintext(t *testing.T) {
 func TestNameCannotForgeALineInTheErrorOfACheck(t *testing.T) {
 	run(t, func(c cluster) {
 		n := c.start("a", withOldKey)
-		n.below().NotifyJoin(invented("silent\n", 8))
-		n.below().NotifyJoin(invented("failed\n", 9))
-		n.below().NotifyLeave(invented("failed\n", 9))
+		n.below().NotifyJoin(absentNode("silent\n", 8))
+		n.below().NotifyJoin(absentNode("failed\n", 9))
+		n.below().NotifyLeave(absentNode("failed\n", 9))
 		c.equal("error", n.KeyManager().CheckUseKey(c.Context(), oldKey),
 			ErrKeysNotReady.Error()+`: "failed\n" has failed, "silent\n" has not listed its keys (no answer)`)
 	})

@@ -248,7 +248,7 @@ func TestLeaveIsAlsoSentDirectly(t *testing.T) {
 	run(t, func(c cluster) {
 		o := c.observe()
 		for i := range 100 {
-			o.below().NotifyJoin(invented(fmt.Sprint(i), 2))
+			o.below().NotifyJoin(absentNode(fmt.Sprint(i), 2))
 		}
 		c.must(o.Leave())
 		c.equal("packets", len(drain(o.packets)), 64)

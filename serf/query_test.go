@@ -149,12 +149,12 @@ func queryOf(asker *memberlist.Node, id uint32, relays uint8) []byte {
 func TestRepliesGoOnlyToMembers(t *testing.T) {
 	run(t, func(c cluster) {
 		o := c.observe()
-		o.below().NotifyJoin(invented("member", 2))
-		for i, asker := range []*memberlist.Node{invented("member", 66), invented("stranger", 66), invented("", 66), invented("newcomer", 3)} {
+		o.below().NotifyJoin(absentNode("member", 2))
+		for i, asker := range []*memberlist.Node{absentNode("member", 66), absentNode("stranger", 66), absentNode("", 66), absentNode("newcomer", 3)} {
 			o.below().NotifyMsg(queryOf(asker, uint32(i), 0))
 		}
 		c.equal("packets", len(drain(o.packets)), 0)
-		o.below().NotifyJoin(invented("newcomer", 3))
+		o.below().NotifyJoin(absentNode("newcomer", 3))
 		c.equal("after the join", (<-o.packets).To, "10.0.0.3:7946")
 		pass(time.Minute)
 		c.equal("packets and dropped", fmt.Sprint(len(o.packets), o.Dropped()["not a member"]), "0 3")
@@ -166,15 +166,15 @@ func TestRelaysAreFewAndCanRelay(t *testing.T) {
 	run(t, func(c cluster) {
 		o := c.observe()
 		for i := range 60 {
-			n := invented(fmt.Sprint("unfit", i), 2)
+			n := absentNode(fmt.Sprint("unfit", i), 2)
 			n.DMax = uint8(4 + i%2)
 			o.below().NotifyJoin(n)
 			if n.DMax == 5 {
 				o.below().NotifyLeave(n)
 			}
-			o.below().NotifyJoin(invented(fmt.Sprint("fit", i), 3))
+			o.below().NotifyJoin(absentNode(fmt.Sprint("fit", i), 3))
 		}
-		o.below().NotifyMsg(queryOf(invented("fit0", 3), 1, 255))
+		o.below().NotifyMsg(queryOf(absentNode("fit0", 3), 1, 255))
 		for range 100 {
 			o.below().NotifyMsg(message.EncodeReminder(1, 1|1<<31, true))
 		}
@@ -191,11 +191,11 @@ func TestFormerMemberGetsNoRelayedCopies(t *testing.T) {
 	run(t, func(c cluster) {
 		o := c.observe()
 		for i := range 10 {
-			o.below().NotifyJoin(invented(fmt.Sprint("relay", i), 3))
+			o.below().NotifyJoin(absentNode(fmt.Sprint("relay", i), 3))
 		}
-		o.below().NotifyJoin(invented("former", 2))
-		o.below().NotifyLeave(invented("former", 2))
-		o.below().NotifyMsg(queryOf(invented("former", 2), 1, 255))
+		o.below().NotifyJoin(absentNode("former", 2))
+		o.below().NotifyLeave(absentNode("former", 2))
+		o.below().NotifyMsg(queryOf(absentNode("former", 2), 1, 255))
 		c.equal("packets", len(drain(o.packets)), 1)
 	})
 }
@@ -203,14 +203,14 @@ func TestFormerMemberGetsNoRelayedCopies(t *testing.T) {
 // D7, SR63
 func TestOnlyRepliesToMembersAreRelayed(t *testing.T) {
 	run(t, func(c cluster) {
-		o, member, reply := c.observe(), invented("member", 2), new(message.Response).Encode()
+		o, member, reply := c.observe(), absentNode("member", 2), new(message.Response).Encode()
 		relay := func(to *memberlist.Node, msg []byte) {
 			o.below().NotifyMsg((&message.Relay{IP: to.Addr, Port: to.Port, DestName: to.Name, Response: msg}).Encode())
 		}
 		o.below().NotifyJoin(member)
 		relay(member, nil)
 		relay(member, queryOf(member, 1, 0))
-		relay(invented("member", 66), reply)
+		relay(absentNode("member", 66), reply)
 		for range 1100 {
 			relay(member, reply)
 		}
@@ -241,7 +241,7 @@ func TestRemindersOfManyQueriesAreBounded(t *testing.T) {
 	run(t, func(c cluster) {
 		o := c.observe()
 		for i := range 300 {
-			o.below().NotifyJoin(invented(fmt.Sprint(i), 2))
+			o.below().NotifyJoin(absentNode(fmt.Sprint(i), 2))
 		}
 		for range 6 {
 			c.ask(o.node, "q", nil)
@@ -254,7 +254,7 @@ func TestRemindersOfManyQueriesAreBounded(t *testing.T) {
 // The effects of Respond can hold other packets before the answer.
 func TestAnswerIsSentBeforeOtherPacketsOfItsStep(t *testing.T) {
 	run(t, func(c cluster) {
-		o, asker := c.observe(), invented("asker", 2)
+		o, asker := c.observe(), absentNode("asker", 2)
 		o.below().NotifyJoin(asker)
 		drain(o.events)
 		o.below().NotifyMsg((&message.Query{SourceNode: asker.Name, Addr: asker.Addr, Port: asker.Port, Timeout: time.Second}).Encode())

@@ -10,10 +10,10 @@ func TestJoinsDoNotHideFailuresInTheLog(t *testing.T) {
 	run(t, func(c cluster) {
 		n := c.start("a")
 		for i := range byte(30) {
-			n.below().NotifyJoin(invented(fmt.Sprint("m", i), 100+i))
+			n.below().NotifyJoin(absentNode(fmt.Sprint("m", i), 100+i))
 		}
 		for i := range byte(5) {
-			n.below().NotifyLeave(invented(fmt.Sprint("m", i), 100+i))
+			n.below().NotifyLeave(absentNode(fmt.Sprint("m", i), 100+i))
 		}
 		pass(time.Second)
 		c.equal("lines about failures", n.logged("EventMemberFailed"), 5)

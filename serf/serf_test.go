@@ -41,8 +41,8 @@ func TestMessagesDuringCreateAreHandled(t *testing.T) {
 		o := c.observe(func(conf *Config) {
 			conf.Merge = mergeFunc(func([]*Member) error { // Create asks about this node
 				below := conf.MemberlistConfig
-				below.Events.NotifyJoin(invented("asker", 9))
-				below.Delegate.NotifyMsg(queryOf(invented("asker", 9), 1, 0))
+				below.Events.NotifyJoin(absentNode("asker", 9))
+				below.Delegate.NotifyMsg(queryOf(absentNode("asker", 9), 1, 0))
 				below.Delegate.NotifyMsg(leaveOf("self", 7))
 				pass(time.Millisecond)
 				return nil
@@ -132,7 +132,7 @@ func TestHandlersMayCallEveryMethod(t *testing.T) {
 			})
 			n.UserEvent("e", nil, false)
 			n.Query("q", nil, nil)
-			n.below().NotifyConflict(invented("x", 8), invented("x", 9))
+			n.below().NotifyConflict(absentNode("x", 8), absentNode("x", 9))
 			self <- n
 			pass(10 * time.Second)
 			c.equal("state", n.State(), SerfShutdown)
@@ -183,7 +183,7 @@ func TestCoordinatesFollowPings(t *testing.T) {
 		b, _ := nodes[0].GetCachedCoordinate("n2")
 		c.equal("estimate", a.DistanceTo(b).Round(10*time.Millisecond), "40ms")
 		for i := range 100 {
-			nodes[0].below().NotifyPingComplete(invented("n1", 2), time.Duration(-i), nodes[1].below().AckPayload())
+			nodes[0].below().NotifyPingComplete(absentNode("n1", 2), time.Duration(-i), nodes[1].below().AckPayload())
 		}
 		c.equal("errors, warnings, dropped", fmt.Sprint(nodes[0].logged("[ERR]"), nodes[0].logged("[WARN]"), nodes[0].Dropped()), "0 1 map[bad coordinate:99]")
 	})

@@ -39,8 +39,8 @@ func TestTextsThatProgramsCompare(t *testing.T) {
 func TestLinesAboutForcedLeavesAndRefusedKeys(t *testing.T) {
 	run(t, func(c cluster) {
 		n := c.start("a", withOldKey)
-		n.below().NotifyJoin(invented("b", 9))
-		n.below().NotifyLeave(invented("b", 9))
+		n.below().NotifyJoin(absentNode("b", 9))
+		n.below().NotifyLeave(absentNode("b", 9))
 		c.must(n.RemoveFailedNodePrune("b"))
 		n.KeyManager().InstallKey("YQ==")
 		n.KeyManager().UseKey(newKey)

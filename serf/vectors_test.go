@@ -96,11 +96,11 @@ type traceStep struct {
 func (o *observed) play(step traceStep) sight {
 	switch do, d := step.Do, o.below(); do.Call {
 	case "NotifyJoin":
-		d.NotifyJoin(invented(do.Node, 2))
+		d.NotifyJoin(absentNode(do.Node, 2))
 	case "NotifyUpdate":
-		d.NotifyUpdate(invented(do.Node, 3))
+		d.NotifyUpdate(absentNode(do.Node, 3))
 	case "NotifyLeave":
-		d.NotifyLeave(invented(do.Node, 2))
+		d.NotifyLeave(absentNode(do.Node, 2))
 	case "NotifyMsg":
 		d.NotifyMsg(do.Hex)
 	case "MergeRemoteState":
@@ -151,7 +151,7 @@ func TestTraces(t *testing.T) {
 				// In these two recordings Serf sends to a node that is no member. That is a defect (D6, D7), so
 				// they are not replayed as they are. TestRepliesGoOnlyToMembers covers the non-member.
 				if v.Name == "trace_query_window" && i > 0 {
-					o.below().NotifyJoin(invented("asker", 9))
+					o.below().NotifyJoin(absentNode("asker", 9))
 					drain(o.events)
 					step.Members["asker"] = "alive@0"
 				}
@@ -188,7 +188,7 @@ func (c cluster) checkAnswer(o *observed, vector, query string, payload []byte) 
 	var want message.Response
 	recorded := vectors.Of(c, vector)[0].Hex
 	c.must(want.Decode(recorded))
-	asker := invented("asker", 9)
+	asker := absentNode("asker", 9)
 	o.below().NotifyJoin(asker)
 	o.below().NotifyMsg((&message.Query{
 		LTime: want.LTime, ID: want.ID, SourceNode: asker.Name, Addr: asker.Addr, Port: asker.Port, Timeout: time.Second, Name: query, Payload: payload,
@@ -206,7 +206,7 @@ func TestConflictVectors(t *testing.T) {
 					Addr vectors.Hex
 				} `json:"Payload_decoded"`
 			}](t, v.Fields).M
-			n := invented(m.Name, 0)
+			n := absentNode(m.Name, 0)
 			n.Addr, n.Port, n.DCur, n.Meta = net.IP(m.Addr), m.Port, m.DelegateCur, message.EncodeTags(m.Tags, 5)
 			if m.Tags == nil {
 				n.Meta = []byte{0xff, 0xc0}

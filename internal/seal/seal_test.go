@@ -330,15 +330,15 @@ func TestNoPacketIsFreshTwice(t *testing.T) {
 				recorded = append(recorded, p)
 			case len(recorded) > 0:
 				p := recorded[len(recorded)-1-rng.IntN(min(len(recorded), []int{2, 10, 1000}[rng.IntN(3)]))]
-				switch verdict := s.Validate(self.now, &p.header); {
-				case verdict == Replay:
+				switch result := s.Validate(self.now, &p.header); {
+				case result == Replay:
 				case p.challenge != Header{}:
 					if self.MadeRecently(self.now, &p.challenge) {
 						s.Prove(self.now, &p.header, &p.challenge)
 					}
-				case verdict == Fresh && used[p.header]:
+				case result == Fresh && used[p.header]:
 					t.Errorf("seed %d, step %d: a packet is fresh again", seed, step)
-				case verdict == Fresh:
+				case result == Fresh:
 					used[p.header] = true
 				}
 			}

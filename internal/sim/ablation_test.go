@@ -69,11 +69,11 @@ func (e experiment) mean(t *testing.T, off ...string) float64 {
 }
 
 var experiments = []experiment{
-	{"awareness", "60 % loss among 16: false suspicions", 16, 20, noStreamPings, falseAccusations(heavyLoss)},
+	{"awareness", "60 % loss among 16: false suspicions", 16, 20, noStreamPings, falseSuspicions(heavyLoss)},
 	{"confirmations", "60 % loss among 16: false reports of a death", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
 	{"buddy", "31 of 32 suspect the other one, without gossip: it refutes after, s", 32, 400, noGossip, untilRefuted},
 	{"eager gossip", "an update among 64: all know after, s", 64, 4, nil, untilUpdated},
-	{"pause check", "8 of 32 are stopped for 5 s, 12 times in a row: false suspicions", 32, 4, nil, falseAccusations(stoppedAgainAndAgain)},
+	{"pause check", "8 of 32 are stopped for 5 s, 12 times in a row: false suspicions", 32, 4, nil, falseSuspicions(stoppedAgainAndAgain)},
 	{"final probe", "one of 32 cannot send for 40 s: false reports of a death", 32, 4, nil, deathsOfTheHealthy(mute)},
 	{"adaptive timeout", "13 of 64 are killed: all know after, s", 64, 4, nil, untilGone((*Cluster).kill, 13)},
 	{"local isolation", "one of 32 is cut off for a minute: false reports of a death", 32, 4, nil, deathsOfTheHealthy(cutOff(1, time.Minute))},
@@ -83,14 +83,14 @@ var experiments = []experiment{
 	{"attached state", "one of 32 is cut off for 4 s: from the end of the cut until all list it as alive, s", 32, 100, nil, untilCleared},
 	{"repeated refutation", "60 % loss among 16: false reports of a death", 16, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
 	{"flap damping", "one of 32 is cut off for 20 s of every 40 s, 12 times: reports of its death", 32, 1, nil, deathsOfTheSick(cutOff(12, 20*time.Second))},
-	{"preemptive refutation", "one of 32 receives nothing for 10 s: reports of its death", 32, 4, nil, deathsOfTheSick(deaf)},
-	{"doubtful", "one of 32 cannot send for 40 s: false suspicions", 32, 4, nil, falseAccusations(mute)},
+	{"preemptive refutation", "one of 32 receives nothing for 10 s: reports of its death", 32, 4, nil, deathsOfTheSick(isolated)},
+	{"doubtful", "one of 32 cannot send for 40 s: false suspicions", 32, 4, nil, falseSuspicions(mute)},
 	{"name claims", "every 5 s one of 32 restarts at a new address: wrong entries 4 s later, %", 32, 1, nil, wrongEntries},
 	{"quiet joins", "one of 128 restarts: KB that it sends in a minute", 128, 2, nil, sentAfterJoin},
-	{"ping again", "30 % loss among 32: false suspicions", 32, 2, nil, falseAccusations(loss(0.3, time.Minute))},
+	{"ping again", "30 % loss among 32: false suspicions", 32, 2, nil, falseSuspicions(loss(0.3, time.Minute))},
 	{"quiet confirmations", "one of 64 falls silent: messages that a node sends in 15 s", 64, 10, nil, messagesAfterCrash},
 	{"stand-ins", "13 of 64 fall silent: runs that need more than 9.5 s until all know, %", 64, 200, nil, slowerThan(9.5, untilGone((*Cluster).crash, 13))},
-	{"unverified members", "15 members are invented among 30: KB of packets to their address in 2 min", 30, 1, nil, sentToInvented},
+	{"unverified members", "15 members are invented among 30: KB of packets to their address in 2 min", 30, 1, nil, sentToForged},
 	{"idle connections", "13 of 64 are killed: all know after, s", 64, 4, nil, untilGone((*Cluster).kill, 13)},
 	{"neighbour checks", "one of 32 and all its neighbours on wires are killed: all know after, s", 32, 4, nil, untilNeighboursGone},
 	{"capped suspicion", "one of 500 falls silent: all know after, s", 500, 2, nil, untilGone((*Cluster).crash, 1)},
@@ -138,8 +138,8 @@ func cutOff(times int, lasts time.Duration) trouble {
 }
 
 var (
-	mute = oneWayCut(40*time.Second, func(net *simnet.Network, other int) { net.Cut(sick, other) })
-	deaf = oneWayCut(10*time.Second, func(net *simnet.Network, other int) { net.Cut(other, sick) })
+	mute     = oneWayCut(40*time.Second, func(net *simnet.Network, other int) { net.Cut(sick, other) })
+	isolated = oneWayCut(10*time.Second, func(net *simnet.Network, other int) { net.Cut(other, sick) })
 )
 
 // oneWayCut calls cut for each node. After the cut has ended, the cluster runs for ten more seconds.
@@ -167,8 +167,8 @@ func stoppedAgainAndAgain(c *Cluster) {
 	}
 }
 
-// falseAccusations counts how often healthy nodes have to refute.
-func falseAccusations(run trouble) func(*Cluster) float64 {
+// falseSuspicions counts how often healthy nodes have to refute.
+func falseSuspicions(run trouble) func(*Cluster) float64 {
 	return func(c *Cluster) (count float64) {
 		c.OnTrace = func(n *Node, e swim.TraceEvent) {
 			if e.Kind == swim.TraceRefuted && n.i > sick {
@@ -244,14 +244,14 @@ func untilUpdated(c *Cluster) float64 {
 }
 
 func untilRefuted(c *Cluster) float64 {
-	accused := c.Nodes[sick]
+	suspect := c.Nodes[sick]
 	for _, n := range c.Nodes {
-		if n != accused {
-			c.accuse(n, accused, 1, "n0", false)
+		if n != suspect {
+			c.accuse(n, suspect, 1, "n0", false)
 			n.Core.ForgetUpdates()
 		}
 	}
-	return c.secondsUntilAll(func(*Node) bool { return accused.Core.Incarnation() > 1 })
+	return c.secondsUntilAll(func(*Node) bool { return suspect.Core.Incarnation() > 1 })
 }
 
 func untilCleared(c *Cluster) float64 {
@@ -308,7 +308,7 @@ func messagesAfterCrash(c *Cluster) (count float64) {
 	return count / float64(len(c.live()))
 }
 
-func sentToInvented(c *Cluster) (kilobytes float64) {
+func sentToForged(c *Cluster) (kilobytes float64) {
 	c.OnStray = func(_ netip.AddrPort, size int) { kilobytes += float64(size) / 1000 }
 	c.Run(time.Minute) // a node that has just started counts all members as heard
 	c.invent(c.Nodes[sick], 15)

@@ -18,14 +18,14 @@ func TestDetectManySuspicions(t *testing.T) {
 		var took []time.Duration
 		for seed := range runsOf(5, 5) {
 			c := warmCluster(n, uint64(seed), fixedLink, nil)
-			accused, others := c.Nodes[:n/5], c.Nodes[n/5:]
-			missing := len(accused) * len(others)
+			suspect, others := c.Nodes[:n/5], c.Nodes[n/5:]
+			missing := len(suspect) * len(others)
 			c.OnTrace = func(_ *Node, e swim.TraceEvent) {
 				if e.Kind == swim.TraceSuspect {
 					missing--
 				}
 			}
-			for i, x := range accused {
+			for i, x := range suspect {
 				c.crash(x)
 				c.accuse(others[i], x, 1, others[i].Name, false)
 			}

@@ -16,22 +16,22 @@ import (
 
 var churnFlag = flag.String("sim.churn", "", "`members,changes a second,bytes of metadata,percent lost,seconds before,seconds measured` for TestChurnOnDemand")
 
-// steadyLoad is a cluster in which random members change their metadata at a steady rate.
-type steadyLoad struct {
+// steadyChurn is a cluster in which random members change their metadata at a steady rate.
+type steadyChurn struct {
 	members, rate, meta int
 	loss                float64
 	settle, lasts       time.Duration // before and during the measurement
 	params              func(*swim.Params)
 }
 
-// loadResult describes the changes after steadyLoad.settle.
-type loadResult struct {
+// churnResult describes the changes after steadyChurn.settle.
+type churnResult struct {
 	half, most, all time.Duration // until half, 99 % and all of the members know a change; medians
 	changes, missed int           // missed changes have not reached all members a second after the load
 	bytes, packets  float64       // per node and second, without streams
 }
 
-func (r loadResult) String() string {
+func (r churnResult) String() string {
 	return fmt.Sprintf("half / 99 %% / all know after %.3f / %.3f / %.3f s; %d of %d changes missed somebody; %.1f KB and %.0f packets per node and second",
 		r.half.Seconds(), r.most.Seconds(), r.all.Seconds(), r.missed, r.changes, r.bytes/1000, r.packets)
 }
@@ -56,7 +56,7 @@ func (c *Cluster) changeSteadily(nodes []*Node, rate, meta int, lasts time.Durat
 	}
 }
 
-func (l steadyLoad) run() (r loadResult) {
+func (l steadyChurn) run() (r churnResult) {
 	const never = time.Hour
 	type change struct {
 		began           time.Duration
@@ -114,7 +114,7 @@ func (l steadyLoad) run() (r loadResult) {
 func TestHundredChangesASecond(t *testing.T) {
 	testkit.Long(t)
 	for _, loss := range []float64{0, 0.05} {
-		r := steadyLoad{members: fewOrFull(1001, 2000), rate: 100, meta: 20, loss: loss, settle: time.Second, lasts: time.Duration(fewOrFull(1, 20)) * time.Second}.run()
+		r := steadyChurn{members: fewOrFull(1001, 2000), rate: 100, meta: 20, loss: loss, settle: time.Second, lasts: time.Duration(fewOrFull(1, 20)) * time.Second}.run()
 		t.Logf("%.0f %% lost: %v", 100*loss, r)
 		slow := r.half > 100*time.Millisecond || r.most > 200*time.Millisecond || r.all > 300*time.Millisecond
 		if slow {
@@ -137,7 +137,7 @@ func TestHighChurnAddsNoPackets(t *testing.T) {
 		members, rate int
 		all           time.Duration
 	}{{64, 100, 650 * time.Millisecond}, {200, 22, 610 * time.Millisecond}} {
-		r := steadyLoad{members: tt.members, rate: tt.rate, meta: 8, settle: 30 * time.Second, lasts: 10 * time.Second}.run()
+		r := steadyChurn{members: tt.members, rate: tt.rate, meta: 8, settle: 30 * time.Second, lasts: 10 * time.Second}.run()
 		if r.all > tt.all {
 			t.Errorf("%d members, %d changes a second: all know a change after %v, want at most %v", tt.members, tt.rate, r.all, tt.all)
 		}
@@ -153,7 +153,7 @@ func TestHighChurnAddsNoPackets(t *testing.T) {
 // Each member receives large metadata about once, also if offers, requests and answers are lost.
 func TestLargeMetadataInHighChurn(t *testing.T) {
 	testkit.Long(t)
-	r := steadyLoad{members: 200, rate: 10, meta: 500, loss: 0.05, settle: 10 * time.Second, lasts: 5 * time.Second}.run()
+	r := steadyChurn{members: 200, rate: 10, meta: 500, loss: 0.05, settle: 10 * time.Second, lasts: 5 * time.Second}.run()
 	if r.all > time.Second {
 		t.Errorf("all know a change after %v, want at most 1s", r.all)
 	}
@@ -217,11 +217,11 @@ func (c *Cluster) missedUpdates() (missed int) {
 // All rules of the simulator hold while members crash and leave under more load than gossip can carry.
 func TestFaultsInHighChurn(t *testing.T) {
 	testkit.Long(t)
-	t.Run("sent", func(t *testing.T) { testFaultsUnderLoad(t, 100) })
-	t.Run("offered", func(t *testing.T) { testFaultsUnderLoad(t, 150) })
+	t.Run("sent", func(t *testing.T) { testFaultsInHighChurn(t, 100) })
+	t.Run("offered", func(t *testing.T) { testFaultsInHighChurn(t, 150) })
 }
 
-func testFaultsUnderLoad(t *testing.T, meta int) {
+func testFaultsInHighChurn(t *testing.T, meta int) {
 	c := New(Options{Nodes: 40, Seed: 1, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) { p.UserGossip = true }})
 	c.changeSteadily(c.Nodes[2:], 100, meta, 6*time.Second, func(*Node) {})
 	c.Run(4 * time.Second)
@@ -247,7 +247,7 @@ func TestChurnOnDemand(t *testing.T) {
 	if *churnFlag == "" {
 		t.Skip("needs -sim.churn")
 	}
-	var l steadyLoad
+	var l steadyChurn
 	var settle, seconds int
 	if _, err := fmt.Sscanf(*churnFlag, "%d,%d,%d,%g,%d,%d", &l.members, &l.rate, &l.meta, &l.loss, &settle, &seconds); err != nil {
 		t.Fatal(err)
@@ -260,7 +260,7 @@ func TestChurnOnDemand(t *testing.T) {
 func TestHighChurnHasNoCliff(t *testing.T) {
 	testkit.Long(t)
 	untilAllKnow := func(members int) time.Duration {
-		r := steadyLoad{members: members, rate: 100, meta: 8, settle: time.Duration(fewOrFull(1, 15)) * time.Second, lasts: time.Second}.run()
+		r := steadyChurn{members: members, rate: 100, meta: 8, settle: time.Duration(fewOrFull(1, 15)) * time.Second, lasts: time.Second}.run()
 		if r.all > 300*time.Millisecond || r.missed > 0 {
 			t.Errorf("%d members: %v", members, r)
 		}

@@ -243,9 +243,9 @@ func TestDetectManyUpdates(t *testing.T) {
 	}
 }
 
-// joinStorm lets all nodes join through the first node within 100 ms. It returns how long it takes
+// massJoin lets all nodes join through the first node within 100 ms. It returns how long it takes
 // until the users of each node see all of them.
-func joinStorm(o Options) time.Duration {
+func massJoin(o Options) time.Duration {
 	c := New(o)
 	c.start(c.Nodes[0])
 	c.Run(time.Second)
@@ -280,7 +280,7 @@ func TestConfirmedNewcomersAreSeenWithinSeconds(t *testing.T) {
 		for seed := range runsOf(10, 200) {
 			link := fixedLink
 			link.Loss = loss
-			took = append(took, joinStorm(Options{Nodes: 128, Seed: uint64(seed), Link: link, Params: func(p *swim.Params) { p.ConfirmNewcomers = true }}))
+			took = append(took, massJoin(Options{Nodes: 128, Seed: uint64(seed), Link: link, Params: func(p *swim.Params) { p.ConfirmNewcomers = true }}))
 		}
 		t.Logf("join storm of 128 with ConfirmNewcomers, loss of %.0f %%: all see all after %v p50, %v max", 100*loss, durationQuantile(took, 0.5), durationQuantile(took, 1))
 		if most := durationQuantile(took, 1); most > 10*time.Second {
@@ -297,7 +297,7 @@ func TestDetectMassJoin(t *testing.T) {
 		}
 		var took []time.Duration
 		for seed := range runsOf(2, 20) {
-			took = append(took, joinStorm(Options{Nodes: n, Seed: uint64(seed), Link: fixedLink}))
+			took = append(took, massJoin(Options{Nodes: n, Seed: uint64(seed), Link: fixedLink}))
 		}
 		t.Logf("join storm of %d: all know all after %v p50, %v max", n, durationQuantile(took, 0.5), durationQuantile(took, 1))
 		if durationQuantile(took, 0.5) > target {
@@ -308,13 +308,13 @@ func TestDetectMassJoin(t *testing.T) {
 
 func TestDetectFrozen(t *testing.T) {
 	for _, frozen := range []time.Duration{5 * time.Second, 60 * time.Second} {
-		deaths, buried, back := 0, 0, time.Duration(0)
+		deaths, declaredDead, back := 0, 0, time.Duration(0)
 		for seed := range runsOf(3, 50) {
 			c := warmCluster(32, uint64(seed), fixedLink, nil)
 			sick := c.Nodes[3]
 			c.OnNotice = func(n *Node, x swim.Notice) {
 				if x.Kind == swim.NoticeLeave && n == sick {
-					buried++
+					declaredDead++
 				} else if x.Kind == swim.NoticeLeave {
 					deaths++
 				}
@@ -333,9 +333,9 @@ func TestDetectFrozen(t *testing.T) {
 			})
 			back = max(back, c.Net.Now()-start)
 		}
-		t.Logf("one of 32 frozen for %v: %d leave events about it, it buried %d, back everywhere after %v at most", frozen, deaths, buried, back)
-		if buried > 0 {
-			t.Errorf("frozen for %v: it declared %d dead on waking", frozen, buried)
+		t.Logf("one of 32 frozen for %v: %d leave events about it, it buried %d, back everywhere after %v at most", frozen, deaths, declaredDead, back)
+		if declaredDead > 0 {
+			t.Errorf("frozen for %v: it declared %d dead on waking", frozen, declaredDead)
 		}
 		if frozen == 5*time.Second && deaths > 0 || back > 3*time.Second {
 			t.Errorf("frozen for %v: %d leave events, back after %v", frozen, deaths, back)

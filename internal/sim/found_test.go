@@ -29,20 +29,20 @@ func TestMissedRefutationIsRepeated(t *testing.T) {
 				}
 			}
 			c.Run(time.Second)
-			accuser, accused := c.Nodes[0], c.Nodes[1]
+			accuser, suspect := c.Nodes[0], c.Nodes[1]
 			for i := range c.Nodes {
 				c.Net.Cut(i, accuser.i)
 			}
-			c.accuse(accuser, accused, 1, accuser.Name, false)
+			c.accuse(accuser, suspect, 1, accuser.Name, false)
 			c.Run(3 * time.Millisecond)
-			c.accuse(accused, accused, 1, accuser.Name, false)
+			c.accuse(suspect, suspect, 1, accuser.Name, false)
 			c.Run(250 * time.Millisecond) // too short for the others to suspect the accuser
 			c.Net.Heal()
-			if got := accuser.Core.Member(accused.Name).State; got != swim.Suspect {
+			if got := accuser.Core.Member(suspect.Name).State; got != swim.Suspect {
 				t.Fatalf("seed %d: the accuser has not missed the refutation: %s", seed, got)
 			}
 			c.Run(900 * time.Millisecond)
-			c.Net.Cut(accused.i, accuser.i) // it misses the last copy too, which follows after 1.2 s
+			c.Net.Cut(suspect.i, accuser.i) // it misses the last copy too, which follows after 1.2 s
 			c.Run(100 * time.Millisecond)
 			c.Net.Heal()
 			c.Run(5 * time.Minute)
@@ -67,14 +67,14 @@ func TestAckBringsTheRefutation(t *testing.T) {
 			p.PauseTolerance, p.SuspicionMult = time.Minute, 8
 		}})
 		c.Run(time.Second)
-		accuser, accused := c.Nodes[0], c.Nodes[1]
-		c.accuse(accuser, accused, 1, "n2", false)
-		if got := accuser.Core.Member(accused.Name).State; got != swim.Suspect {
+		accuser, suspect := c.Nodes[0], c.Nodes[1]
+		c.accuse(accuser, suspect, 1, "n2", false)
+		if got := accuser.Core.Member(suspect.Name).State; got != swim.Suspect {
 			t.Fatalf("seed %d: the accused is %s", seed, got)
 		}
 		c.Run(2 * (LocalLink.Latency.Min + LocalLink.Latency.Spread))
 		c.must(t)
-		if m := accuser.Core.Member(accused.Name); m.State != swim.Alive || m.Incarnation != 257 { // a new process skips 255
+		if m := accuser.Core.Member(suspect.Name); m.State != swim.Alive || m.Incarnation != 257 { // a new process skips 255
 			t.Errorf("seed %d: after a round trip the accused is %s at incarnation %d", seed, m.State, m.Incarnation)
 		}
 	}
@@ -123,12 +123,12 @@ func (c *Cluster) claimName(n, from, owner *Node, incarnation uint32) {
 // A node passes a verdict on once, even if more copies arrive after the accused has answered the last look.
 func TestDeadMsgIsPassedOnOnce(t *testing.T) {
 	c := settledCluster()
-	n, accused := c.Nodes[0], c.Nodes[1]
-	accused.mute = true      // its refutation would end the suspicion
+	n, suspect := c.Nodes[0], c.Nodes[1]
+	suspect.mute = true      // its refutation would end the suspicion
 	c.Net.Partition(1, 2, 3) // only this test sends copies
-	incarnation := accused.Core.Incarnation()
-	c.accuse(n, accused, incarnation, "n2", true)
-	first, _ := n.Core.Member(accused.Name).Update()
+	incarnation := suspect.Core.Incarnation()
+	c.accuse(n, suspect, incarnation, "n2", true)
+	first, _ := n.Core.Member(suspect.Name).Update()
 
 	spared := false
 	c.OnTrace = func(at *Node, e swim.TraceEvent) { spared = spared || at == n && e.Kind == swim.TraceSpared }
@@ -136,12 +136,12 @@ func TestDeadMsgIsPassedOnOnce(t *testing.T) {
 		t.Fatal("the accused has not answered the last look over a stream")
 	}
 	c.Run(n.Params.ProbeTimeout) // a node ignores all verdicts for an ack timeout after a look
-	if got := n.Core.Member(accused.Name).State; got != swim.Suspect {
+	if got := n.Core.Member(suspect.Name).State; got != swim.Suspect {
 		t.Fatalf("the accused is %s", got)
 	}
-	c.accuse(n, accused, incarnation, "n2", true)
+	c.accuse(n, suspect, incarnation, "n2", true)
 	c.must(t)
-	if again, _ := n.Core.Member(accused.Name).Update(); again > first {
+	if again, _ := n.Core.Member(suspect.Name).Update(); again > first {
 		t.Error("a copy of the verdict is queued as new")
 	}
 }

@@ -49,7 +49,7 @@ func (c *Cluster) randomNodes(n int) (nodes []*Node) {
 // runWithResets lets time pass while a tenth of all wires is reset each second.
 func (c *Cluster) runWithResets(d time.Duration) {
 	for range d / time.Second {
-		c.resetAllWires(0.1)
+		c.resetAllIdleConns(0.1)
 		c.Run(time.Second)
 	}
 }

@@ -24,15 +24,15 @@ func (c *Cluster) forgeAlive(n, other *Node, incarnation uint32) {
 // A newcomer that was accused before it was heard gets a last look like any other member.
 func TestNewMemberThatHasPingedGetsAFinalProbe(t *testing.T) {
 	c := warmCluster(8, 1, LocalLink, nil)
-	n, newcomer := c.Nodes[1], c.Nodes[3]
-	c.leave(newcomer)
+	n, newMember := c.Nodes[1], c.Nodes[3]
+	c.leave(newMember)
 	c.Run(time.Minute)
-	c.restart(newcomer, true)
+	c.restart(newMember, true)
 	left := c.countLeaves()
-	c.forgeAlive(n, newcomer, 1)
-	c.accuse(n, newcomer, 1, "n0", false)
-	c.handle(n, newcomer.addr(), wire.Ping{SeqNo: 1, SourceNode: []byte(newcomer.Name)}.Append(nil))
-	c.accuse(n, newcomer, 1, "n0", true)
+	c.forgeAlive(n, newMember, 1)
+	c.accuse(n, newMember, 1, "n0", false)
+	c.handle(n, newMember.addr(), wire.Ping{SeqNo: 1, SourceNode: []byte(newMember.Name)}.Append(nil))
+	c.accuse(n, newMember, 1, "n0", true)
 	c.Run(time.Minute)
 	if len(left) > 0 {
 		t.Errorf("reported as gone: %v", left)
@@ -76,11 +76,11 @@ func TestLostMemberCannotFillTheTable(t *testing.T) {
 	if search == nil {
 		t.Fatal("nobody looks for n0")
 	}
-	invented := make([]wire.NodeState, 10_000)
-	for i := range invented {
-		invented[i] = wire.NodeState{Incarnation: 1, Name: fmt.Append(nil, "invented-", i), Addr: []byte{203, 0, 113, 7}, Port: 53, Vsn: []byte{1, 5, 2, 0, 0, 0}}
+	forged := make([]wire.NodeState, 10_000)
+	for i := range forged {
+		forged[i] = wire.NodeState{Incarnation: 1, Name: fmt.Append(nil, "invented-", i), Addr: []byte{203, 0, 113, 7}, Port: 53, Vsn: []byte{1, 5, 2, 0, 0, 0}}
 	}
-	c.merge(search.opener, search.to.Addr(), search.to, invented, nil, search.join)
+	c.merge(search.opener, search.to.Addr(), search.to, forged, nil, search.join)
 	if known := len(search.opener.Core.AppendEntries(nil)); known > 5000 {
 		t.Errorf("%s knows %d members", search.opener, known)
 	}
@@ -128,16 +128,16 @@ func TestHearsayRemovesNoNewMemberUntold(t *testing.T) {
 	c := warmCluster(8, 1, LocalLink, func(p *swim.Params) {
 		p.ProbeInterval, p.PushPullInterval, p.GossipInterval = 0, 0, 0 // in a large cluster two members rarely meet
 	})
-	n, newcomer := c.Nodes[1], c.Nodes[3]
-	c.shutDown(newcomer)
-	c.accuse(n, newcomer, 1, newcomer.Name, true)
+	n, newMember := c.Nodes[1], c.Nodes[3]
+	c.shutDown(newMember)
+	c.accuse(n, newMember, 1, newMember.Name, true)
 	c.Run(time.Minute)
-	newcomer.port++
-	c.start(newcomer)
-	c.join(newcomer, c.Nodes[2])
-	c.forgeAlive(n, newcomer, 1)
+	newMember.port++
+	c.start(newMember)
+	c.join(newMember, c.Nodes[2])
+	c.forgeAlive(n, newMember, 1)
 	c.failOnLeave(t)
-	for i, name := range []string{"n0", "n0", "n0", "n0", newcomer.Name} {
+	for i, name := range []string{"n0", "n0", "n0", "n0", newMember.Name} {
 		n.Core.Merge(c.now(n), core.Origin{}, []wire.NodeState{{Name: []byte(name), Incarnation: uint32(1 + i), State: int(swim.Suspect)}})
 	}
 	c.perform(n)
@@ -208,19 +208,19 @@ func TestFloodOfGossipRemovesNoNewMember(t *testing.T) {
 		c := warmCluster(4, 1, LocalLink, func(p *swim.Params) {
 			p.ProbeInterval, p.PushPullInterval = 0, 0 // in a large cluster two members rarely meet
 		})
-		n, newcomer := c.Nodes[1], c.Nodes[3]
-		c.leave(newcomer)
+		n, newMember := c.Nodes[1], c.Nodes[3]
+		c.leave(newMember)
 		c.Run(time.Minute)
 		c.Net.Partition(1, n.i)
-		c.restart(newcomer, true)
+		c.restart(newMember, true)
 		c.Run(time.Minute)
 		c.Net.Heal()
-		c.forgeAlive(n, newcomer, 1)
+		c.forgeAlive(n, newMember, 1)
 		c.failOnLeave(t)
 		c.Net.Cut(n.i, 0)
 		c.Net.Cut(n.i, 2)
 		c.invent(n, 4000)
-		c.accuse(n, newcomer, 1, from, true)
+		c.accuse(n, newMember, 1, from, true)
 		c.Run(20 * time.Second)
 	}
 }
@@ -229,8 +229,8 @@ func TestOneMemberMakesNobodyDoubtful(t *testing.T) {
 	for name, attack := range map[string]func(c *Cluster){
 		"accusations in the names of others": func(c *Cluster) {
 			for _, n := range c.Nodes[1:5] {
-				for _, accused := range c.Nodes[5:] {
-					c.accuse(n, accused, accused.Core.Incarnation(), n.Name, false)
+				for _, suspect := range c.Nodes[5:] {
+					c.accuse(n, suspect, suspect.Core.Incarnation(), n.Name, false)
 					c.Run(500 * time.Millisecond)
 				}
 			}

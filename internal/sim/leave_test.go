@@ -68,16 +68,16 @@ func TestRepeatedLeaveMessagesRemoveNobody(t *testing.T) {
 			left++
 		}
 	}
-	liar := c.Nodes[0]
+	malicious := c.Nodes[0]
 	for i := range 120 {
 		c.Run(500 * time.Millisecond)
-		lies, n := c.statesOf(liar), c.Nodes[1+i%29]
+		lies, n := c.statesOf(malicious), c.Nodes[1+i%29]
 		for j := range lies {
-			if string(lies[j].Name) != liar.Name {
+			if string(lies[j].Name) != malicious.Name {
 				lies[j].State = int(swim.Left)
 			}
 		}
-		c.merge(n, liar.addr().Addr(), netip.AddrPort{}, lies, liar.Core.Reconciler().ClusterIDs(), false)
+		c.merge(n, malicious.addr().Addr(), netip.AddrPort{}, lies, malicious.Core.Reconciler().ClusterIDs(), false)
 		c.perform(n)
 	}
 	c.must(t)

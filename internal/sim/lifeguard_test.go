@@ -122,7 +122,7 @@ func (v variant) interval(nodes, anomalous int, d, i, lasts time.Duration, seed 
 				c.Net.Pause(n.i, false)
 			}
 		}
-		c.resetAllWires(0.2)
+		c.resetAllIdleConns(0.2)
 		c.Run(d)
 		for _, n := range c.Nodes {
 			c.Net.Resume(n.i)
@@ -295,8 +295,8 @@ func TestLifeguardExperiments(t *testing.T) {
 	}
 }
 
-// resetAllWires resets about this share of all wires. Each wire has two nodes.
-func (c *Cluster) resetAllWires(share float64) {
+// resetAllIdleConns resets about this share of all wires. Each wire has two nodes.
+func (c *Cluster) resetAllIdleConns(share float64) {
 	for _, n := range c.Nodes {
 		c.resetIdleConns(n, share/2)
 	}

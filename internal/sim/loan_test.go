@@ -18,9 +18,9 @@ import (
 // Cores that borrow the lists of one crowd behave exactly like cores that have one crowd each.
 func TestBorrowedListsChangeNothing(t *testing.T) {
 	testkit.Long(t)
-	const members, newcomers = 300, 3
+	const members, newMembers = 300, 3
 	run := func(together bool) uint64 {
-		c := New(Options{Nodes: members + newcomers, Seed: 3, Link: LocalLink, Warm: together, Shared: true, Borrowed: true, Absent: newcomers})
+		c := New(Options{Nodes: members + newMembers, Seed: 3, Link: LocalLink, Warm: together, Shared: true, Borrowed: true, Absent: newMembers})
 		if !together {
 			var records []*swim.Record
 			for _, n := range c.Nodes[:members] {
@@ -50,7 +50,7 @@ func TestBorrowedListsChangeNothing(t *testing.T) {
 		(&scale{t: t}).check(c)
 		for _, n := range c.live() {
 			n.resume()
-			if err, counts := n.Core.CheckAt(c.now(n)), n.Core.Counts(); err != nil || counts != [4]int{swim.Alive: members + newcomers - 2, swim.Dead: 2} {
+			if err, counts := n.Core.CheckAt(c.now(n)), n.Core.Counts(); err != nil || counts != [4]int{swim.Alive: members + newMembers - 2, swim.Dead: 2} {
 				t.Fatalf("%s has %v members by state: %v", n, counts, err)
 			}
 		}

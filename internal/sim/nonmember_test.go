@@ -18,9 +18,9 @@ func TestForgedMembersFloodNobody(t *testing.T) {
 	const headers = 28
 	victim := netip.MustParseAddrPort("203.0.113.7:53")
 	for _, tt := range []struct {
-		nodes, invented int
-		how             string  // "table": in a push/pull; "goodbye": the non-member also says that they leave
-		most            float64 // bytes that the victim gets for each byte of the non-member
+		nodes, forged int
+		how           string  // "table": in a push/pull; "goodbye": the non-member also says that they leave
+		most          float64 // bytes that the victim gets for each byte of the non-member
 	}{{30, 1, "", 60}, {30, 15, "", 60}, {30, 300, "", 60}, {30, 300, "table", 60}, {150, 15, "", 140}, {150, 15, "goodbye", 70}} {
 		c := New(Options{Nodes: tt.nodes, Seed: 1, Link: LocalLink, Warm: true})
 		sent, received, packets, streams := 0, 0, 0, 0
@@ -37,7 +37,7 @@ func TestForgedMembersFloodNobody(t *testing.T) {
 		}
 		c.Run(time.Minute)
 		var table []wire.NodeState
-		for i := range tt.invented {
+		for i := range tt.forged {
 			a := wire.Alive{
 				Incarnation: 1, Node: fmt.Append(nil, "invented-", i), Addr: victim.Addr().AsSlice(), Port: victim.Port(), Vsn: []byte{1, 5, 2, 0, 0, 0},
 			}
@@ -60,7 +60,7 @@ func TestForgedMembersFloodNobody(t *testing.T) {
 		if tt.how == "goodbye" {
 			c.Run(time.Second)
 			sent += headers
-			for i := range tt.invented {
+			for i := range tt.forged {
 				name := fmt.Append(nil, "invented-", i)
 				d := wire.Dead{Incarnation: 1, Node: name, From: name}
 				sent += len(d.Append(nil)) + 2
@@ -69,9 +69,9 @@ func TestForgedMembersFloodNobody(t *testing.T) {
 			c.perform(c.Nodes[0])
 		}
 		c.Run(2 * time.Minute)
-		t.Logf("%d nodes, %d invented members %s: %d bytes sent, %d received in %d packets, %d streams: %.1f times", tt.nodes, tt.invented, tt.how, sent, received, packets, streams, float64(received)/float64(sent))
+		t.Logf("%d nodes, %d invented members %s: %d bytes sent, %d received in %d packets, %d streams: %.1f times", tt.nodes, tt.forged, tt.how, sent, received, packets, streams, float64(received)/float64(sent))
 		if x := float64(received) / float64(sent); x > tt.most {
-			t.Errorf("%d nodes, %d invented members %s: the victim received %.0f times what the non-member sent", tt.nodes, tt.invented, tt.how, x)
+			t.Errorf("%d nodes, %d invented members %s: the victim received %.0f times what the non-member sent", tt.nodes, tt.forged, tt.how, x)
 		}
 	}
 }
@@ -131,23 +131,23 @@ func TestForgedDeathsKeepNoNewMemberOut(t *testing.T) {
 	testkit.Long(t)
 	for _, leaves := range []bool{false, true} {
 		c := New(Options{Nodes: 60, Seed: 1, Link: LocalLink, Warm: true, Check: true})
-		newcomer := c.Nodes[3]
-		c.crash(newcomer)
+		newMember := c.Nodes[3]
+		c.crash(newMember)
 		c.Run(time.Minute)
 		left, from := 0, "x"
 		if leaves {
-			from = newcomer.Name
+			from = newMember.Name
 		}
 		c.OnNotice = func(_ *Node, x swim.Notice) {
 			if x.Kind == swim.NoticeLeave {
 				left++
 			}
 		}
-		c.restart(newcomer, true)
+		c.restart(newMember, true)
 		for range 25 {
 			c.Run(20 * time.Millisecond)
 			for _, n := range c.Nodes[4:] {
-				c.accuse(n, newcomer, newcomer.Core.Incarnation(), from, true)
+				c.accuse(n, newMember, newMember.Core.Incarnation(), from, true)
 			}
 		}
 		c.Run(time.Minute)
@@ -168,18 +168,18 @@ func TestForgedMembersHideNoCrash(t *testing.T) {
 		c := New(Options{Nodes: 30, Seed: 1, Link: LocalLink, Warm: true})
 		c.Run(time.Minute)
 		n, victim := c.Nodes[1], c.Nodes[7]
-		var invented []wire.NodeState
+		var forged []wire.NodeState
 		for i := range 1000 {
 			a := wire.Alive{Incarnation: 1, Node: fmt.Append(nil, "invented-", i), Addr: []byte{203, 0, 113, 7}, Port: 53, Vsn: []byte{1, 5, 2, 0, 0, 0}}
 			if pushPull {
-				invented = append(invented, wire.NodeState{Incarnation: 1, Name: a.Node, Addr: a.Addr, Port: a.Port, Vsn: a.Vsn})
+				forged = append(forged, wire.NodeState{Incarnation: 1, Name: a.Node, Addr: a.Addr, Port: a.Port, Vsn: a.Vsn})
 			} else {
 				n.Core.Handle(c.now(n), &swim.Message{Type: wire.TypeAlive, Alive: a})
 			}
 		}
 		if pushPull {
 			for _, n := range c.Nodes {
-				c.merge(n, from, netip.AddrPort{}, invented, nil, false)
+				c.merge(n, from, netip.AddrPort{}, forged, nil, false)
 			}
 		}
 		for _, n := range c.Nodes {
@@ -280,8 +280,8 @@ func TestRefutationsAtTheLimitAreAccepted(t *testing.T) {
 	}
 }
 
-// forgeWires lets a host open two wires to n in the name of a member, and break them.
-func (c *Cluster) forgeWires(n *Node, host netip.Addr, as *Node) {
+// forgeIdleConns lets a host open two wires to n in the name of a member, and break them.
+func (c *Cluster) forgeIdleConns(n *Node, host netip.Addr, as *Node) {
 	req := idleConnRequest(as, n)
 	for range 2 {
 		id, _ := n.Core.AcceptIdleConn(c.now(n), swim.Opener{Host: host}, &req)
@@ -299,7 +299,7 @@ func TestBrokenIdleConnsTakeNobodyBeyondTheLimit(t *testing.T) {
 	n, victim := c.Nodes[0], c.Nodes[3]
 	c.accuse(victim, victim, c.incarnationLimit(victim)-60, "x", false)
 	for range 500 {
-		c.forgeWires(victim, n.addr().Addr(), n)
+		c.forgeIdleConns(victim, n.addr().Addr(), n)
 	}
 	c.accuse(n, victim, c.incarnationLimit(n)-60, victim.Name, true)
 	c.Run(5 * time.Second)
@@ -310,7 +310,7 @@ func TestIdleConnsOfNonMembersCauseNoGossip(t *testing.T) {
 	c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.Run(5 * time.Second)
 	for _, as := range c.Nodes[1:] {
-		c.forgeWires(c.Nodes[0], nonMemberAddr.Addr(), as)
+		c.forgeIdleConns(c.Nodes[0], nonMemberAddr.Addr(), as)
 	}
 	c.Run(time.Second)
 	c.must(t)

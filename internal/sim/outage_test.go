@@ -77,7 +77,7 @@ func TestCrashBehindAProxyIsWitnessed(t *testing.T) {
 }
 
 func TestNodeKnowsWhyItsCrashWouldHaveNoWitness(t *testing.T) {
-	oneWithWires := func(p *swim.Params) {
+	oneWithIdleConns := func(p *swim.Params) {
 		if p.Name > "n1" {
 			p.Wires = 0
 		}
@@ -102,7 +102,7 @@ func TestNodeKnowsWhyItsCrashWouldHaveNoWitness(t *testing.T) {
 		"two":            {2, nil, nil, swim.Witnessed},
 		"eight":          {8, nil, nil, swim.Witnessed},
 		"switched off":   {8, switchOff("idle connections"), nil, swim.WiresOff},
-		"one with wires": {8, oneWithWires, nil, swim.TooFewWithWires},
+		"one with wires": {8, oneWithIdleConns, nil, swim.TooFewWithWires},
 		"service mesh":   {8, nil, mesh, swim.WiresProxied},
 		"just reset":     {8, nil, reset, swim.WiresNotOpen},
 	} {

@@ -337,18 +337,18 @@ func TestPaperConfirmations(t *testing.T) {
 
 	alone := func(off []string) time.Duration {
 		c := New(Options{Nodes: 32, Seed: 1, Link: LocalLink, Warm: true, Params: switchOff(off...)})
-		n, accused := c.Nodes[0], c.Nodes[1]
+		n, suspect := c.Nodes[0], c.Nodes[1]
 		for _, other := range c.Nodes[2:] { // no other member can confirm, and the accused cannot refute
 			c.crash(other)
 		}
-		c.Net.Cut(n.i, accused.i)
+		c.Net.Cut(n.i, suspect.i)
 		start, over := c.Net.Now(), time.Duration(0)
 		c.OnNotice = func(_ *Node, x swim.Notice) {
-			if x.Kind == swim.NoticeLeave && x.Node.Name == accused.Name {
+			if x.Kind == swim.NoticeLeave && x.Node.Name == suspect.Name {
 				over = c.Net.Now() - start
 			}
 		}
-		c.accuse(n, accused, 1, n.Name, false)
+		c.accuse(n, suspect, 1, n.Name, false)
 		c.RunUntil(5*time.Minute, time.Second, func() bool { return over > 0 })
 		return over
 	}
@@ -368,10 +368,10 @@ func TestPaperBuddy(t *testing.T) {
 				p.PushPullInterval = 0
 			}})
 			c.Run(time.Second)
-			accused := c.Nodes[1]
+			suspect := c.Nodes[1]
 			for _, n := range c.Nodes {
-				if n != accused {
-					c.accuse(n, accused, 1, "n0", false)
+				if n != suspect {
+					c.accuse(n, suspect, 1, "n0", false)
 					n.Core.ForgetUpdates() // all know the accusation already
 				}
 			}

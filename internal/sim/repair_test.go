@@ -110,9 +110,9 @@ func TestMemberThatAnswersSurvivesADeadEntry(t *testing.T) {
 	} {
 		for _, size := range []int{4, 33} {
 			c := warmCluster(size, 1, LocalLink, nil)
-			left, first, accused := c.countLeaves(), c.Nodes[0], c.Nodes[1]
-			trouble(c, accused)
-			entry := wire.NodeState{Name: []byte(accused.Name), Incarnation: accused.Core.Incarnation(), State: int(swim.Dead)}
+			left, first, suspect := c.countLeaves(), c.Nodes[0], c.Nodes[1]
+			trouble(c, suspect)
+			entry := wire.NodeState{Name: []byte(suspect.Name), Incarnation: suspect.Core.Incarnation(), State: int(swim.Dead)}
 			first.Core.Merge(c.now(first), core.Origin{}, []wire.NodeState{entry})
 			c.perform(first)
 			c.Run(time.Minute)

@@ -82,18 +82,18 @@ func TestReminderBringsAMissedRefutation(t *testing.T) {
 				p.PushPullInterval, p.GossipNodes = 0, 14 // one round has all copies of the refutation
 			})
 			left := c.countLeaves()
-			holder, accused := c.Nodes[0], c.Nodes[3+seed]
+			holder, suspect := c.Nodes[0], c.Nodes[3+seed]
 			for i := range c.Nodes {
 				c.Net.Cut(i, holder.i)
 			}
-			c.accuse(holder, accused, 1, "n2", false)
+			c.accuse(holder, suspect, 1, "n2", false)
 			c.Run(250 * time.Millisecond)
 			c.Net.Heal()
 			_, _, longest := holder.Params.SuspicionTimes(200)
 			c.Run(longest - time.Second)
-			c.Net.Cut(accused.i, holder.i)
+			c.Net.Cut(suspect.i, holder.i)
 			c.Run(2 * time.Second)
-			n += left[accused.Name]
+			n += left[suspect.Name]
 		}
 		return n
 	}

@@ -54,7 +54,7 @@ const (
 	zonesSilent    = "one silent host known to all, s (n1)"
 	zonesDead      = "a silent zone known to all, s"
 	zonesCutOff    = "a zone is cut off for 20 s: false positives within the two sides"
-	zonesAccused   = "two zones are cut from each other for 20 s: failed probes"
+	zonesSuspected = "two zones are cut from each other for 20 s: failed probes"
 	zonesCutDeaths = "two zones are cut from each other for 20 s: false positives"
 )
 
@@ -69,7 +69,7 @@ func TestZoneFigures(t *testing.T) {
 		z.crashes()
 		z.cutLink()
 		fmt.Fprintf(t.Output(), "| %d members | %s |\n|---|--:|\n", z.members, l.name)
-		for _, what := range []string{zonesIdle, zonesUpdate, zonesCrossing, zonesKB, zonesAll, zonesLossy, zonesKilled, zonesSilent, zonesAccused, zonesCutDeaths} {
+		for _, what := range []string{zonesIdle, zonesUpdate, zonesCrossing, zonesKB, zonesAll, zonesLossy, zonesKilled, zonesSilent, zonesSuspected, zonesCutDeaths} {
 			z.report(what, z.figures[what])
 		}
 	}
@@ -229,10 +229,10 @@ func (z *zoned) cutOff() {
 func (z *zoned) cutLink() {
 	c := z.cluster()
 	z.listen(c, nil)
-	z.deaths, z.figures[zonesAccused] = 0, 0
+	z.deaths, z.figures[zonesSuspected] = 0, 0
 	c.OnTrace = func(_ *Node, e swim.TraceEvent) {
 		if e.Kind == swim.TraceProbeFailed {
-			z.figures[zonesAccused]++
+			z.figures[zonesSuspected]++
 		}
 	}
 	others := z.inZone(2)
@@ -260,20 +260,20 @@ func TestZones(t *testing.T) {
 		return z.figures
 	}
 	without := measure(withoutZone)
-	if without[zonesCrossing] < 60 || without[zonesAccused] < 50 {
+	if without[zonesCrossing] < 60 || without[zonesSuspected] < 50 {
 		t.Errorf("%s there is nothing to save: %v", withoutZone.name, without)
 	}
 	for _, tt := range []struct {
 		layout
-		crossing, accused, slower float64
+		crossing, suspect, slower float64
 	}{
 		{withZone, 30, 0, 1.1},
-		{halfKnow, 50, without[zonesAccused], 1.1},
+		{halfKnow, 50, without[zonesSuspected], 1.1},
 		{unevenZones, 30, 0, 1.2}, // a member without a zone gets a third of the gossip, so it is the last to know
 	} {
 		got := measure(tt.layout)
 		for what, limit := range map[string]float64{
-			zonesCrossing: tt.crossing, zonesAccused: tt.accused, zonesCutOff: 0, zonesCutDeaths: 0,
+			zonesCrossing: tt.crossing, zonesSuspected: tt.suspect, zonesCutOff: 0, zonesCutDeaths: 0,
 			zonesUpdate: tt.slower * without[zonesUpdate], zonesAll: tt.slower * without[zonesAll], zonesKB: 1.1 * without[zonesKB],
 			zonesKilled: 1.1 * without[zonesKilled], zonesSilent: 1.1 * without[zonesSilent], zonesDead: 1.2 * without[zonesDead],
 		} {
@@ -287,20 +287,20 @@ func TestZones(t *testing.T) {
 // This is the worst effect of lies about zones: each node believes that only the liars share its zone. So the
 // liars get two thirds of all gossip. They answer pings, and have no gossip rounds.
 func TestUpdatesPassMembersWithFalseZones(t *testing.T) {
-	const members, liars = 200, 5
-	isLiar := func(name string) bool { i, _ := strconv.Atoi(name[1:]); return i < liars }
+	const members, maliciousMembers = 200, 5
+	isMalicious := func(name string) bool { i, _ := strconv.Atoi(name[1:]); return i < maliciousMembers }
 	c := New(Options{
 		Nodes: members, Seed: 1, Link: fixedLink, Warm: true,
 		Params: func(p *swim.Params) {
-			if isLiar(p.Name) {
+			if isMalicious(p.Name) {
 				p.GossipNodes = 0
 			}
 		},
-		Zone: func(n *Node, m *swim.Node) string { return strconv.FormatBool(m.Name == n.Name || isLiar(m.Name)) },
+		Zone: func(n *Node, m *swim.Node) string { return strconv.FormatBool(m.Name == n.Name || isMalicious(m.Name)) },
 	})
 	c.Run(3 * time.Second)
 	s := &scale{t: t, members: members}
-	for _, n := range c.Nodes[liars : liars+10] {
+	for _, n := range c.Nodes[maliciousMembers : maliciousMembers+10] {
 		if took := s.spread(c, swim.NoticeUpdate, n, func() { c.updateMeta(n, 4) }); took > 1.5 {
 			t.Errorf("the update of %s has taken %.2f s", n, took)
 		}

@@ -55,7 +55,7 @@ type oracleSuspect struct {
 	Ended       bool `codec:",omitempty"`
 }
 
-type oracleAccusation struct {
+type oracleSuspectOrDead struct {
 	Incarnation uint32
 	Node        string
 	From        string
@@ -114,7 +114,7 @@ func oracle(m message) any {
 	case *Suspect:
 		return new(oracleSuspect)
 	case *Dead:
-		return new(oracleAccusation)
+		return new(oracleSuspectOrDead)
 	case *Alive:
 		return new(oracleAlive)
 	case *NodeState:
@@ -146,7 +146,7 @@ func oracleDecode(v any, b []byte) (rest []byte, err error) {
 			Difference uint32 `codec:"-"`
 		})(a)
 	}
-	if d, ok := v.(*oracleAccusation); ok && isArray {
+	if d, ok := v.(*oracleSuspectOrDead); ok && isArray {
 		v = (*struct {
 			Incarnation uint32
 			Node, From  string

@@ -83,7 +83,7 @@ func TestSuspectMsgOfAWitness(t *testing.T) {
 	if _, err := ours.Decode([]byte(golden[1:])); err != nil || difference(&ours, &oracleSuspect{7, "b", "a", true}) != "" {
 		t.Errorf("decoded as %+v, %v", ours, err)
 	}
-	var old oracleAccusation
+	var old oracleSuspectOrDead
 	if _, err := oracleDecode(&old, []byte(golden[1:])); err != nil || difference(&Dead{7, []byte("b"), []byte("a"), nil, true}, &old) != "" {
 		t.Errorf("as a verdict it is decoded as %+v, %v", old, err)
 	}

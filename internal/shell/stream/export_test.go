@@ -18,8 +18,8 @@ const (
 )
 
 var (
-	EndingOf    = endingOf
-	AbandonWire = abandonIdleConn
+	EndingOf        = endingOf
+	AbandonIdleConn = abandonIdleConn
 )
 
 func (c *Conn) BytesRead() int             { return c.read }
@@ -43,8 +43,8 @@ func (s *Streams) Wires() int {
 	return driver.Get(s.driver, func(*core.Core) int { return len(s.idleConns) })
 }
 
-// EndWires lets every wire send a close notification.
-func (s *Streams) EndWires() {
+// EndIdleConns lets every wire send a close notification.
+func (s *Streams) EndIdleConns() {
 	s.driver.Step(func(*core.Core, time.Time) {
 		for id := range s.idleConns {
 			s.CloseIdleConn(id)

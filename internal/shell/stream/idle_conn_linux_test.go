@@ -59,7 +59,7 @@ func TestIdleConnsOnSockets(t *testing.T) {
 				}
 				nodes = append(nodes, m)
 			}
-			awaitWires(t, 4, nodes...)
+			awaitIdleConns(t, 4, nodes...)
 			testkit.Await(t, "four descriptors for each node", 10*time.Millisecond, time.Minute, func() (any, bool) {
 				got := keepAlives(t, nodes)
 				return got, maps.Equal(got, map[int]int{60: 2 * len(nodes), 120: 2 * len(nodes)})
@@ -100,7 +100,7 @@ func TestAbandonedIdleConnIsReset(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer member.Close()
-	stream.AbandonWire(opener)
+	stream.AbandonIdleConn(opener)
 	if _, err := io.ReadAll(member); stream.EndingOf(err) != swim.ConnReset {
 		t.Errorf("the stream has ended with the error %v", err)
 	}

@@ -89,12 +89,12 @@ func TestNoIdleConnStaysInAProxy(t *testing.T) {
 			return s, strings.Contains(s.String(), "no quick detection of its crash: "+cause) && proxies[i].open.Load() == 0
 		})
 	}
-	awaitWires(t, 0, nodes...)
+	awaitIdleConns(t, 0, nodes...)
 }
 
-// wiredCluster is five nodes in memory. With five nodes, each pair has one wire. Like a kernel,
-// wiredCluster ends the streams of a killed node, and refuses new streams to it.
-type wiredCluster struct {
+// idleConnCluster is five nodes in memory. With five nodes, each pair has one wire. Like a kernel,
+// idleConnCluster ends the streams of a killed node, and refuses new streams to it.
+type idleConnCluster struct {
 	nodes   []*memberlist.Memberlist
 	traffic atomic.Int64 // bytes on all streams
 
@@ -103,23 +103,23 @@ type wiredCluster struct {
 	killed  string
 }
 
-func newWiredCluster(t *testing.T, change func(*memberlist.Config)) *wiredCluster {
+func newIdleConnCluster(t *testing.T, change func(*memberlist.Config)) *idleConnCluster {
 	t.Helper()
-	w := &wiredCluster{streams: map[string][]net.Conn{}}
+	w := &idleConnCluster{streams: map[string][]net.Conn{}}
 	w.nodes = nodetest.Group(t, new(memberlist.MockNetwork), 5, func(_ int, c *memberlist.Config) {
 		c.Wires, c.PushPullInterval, c.RetransmitMult = 2, 0, 8
-		c.Transport = wiredTransport{c.Transport.(*memberlist.MockTransport), c.Name, w}
+		c.Transport = idleConnTransport{c.Transport.(*memberlist.MockTransport), c.Name, w}
 		if change != nil {
 			change(c)
 		}
 	})
 	time.Sleep(10 * time.Second)
-	awaitWires(t, 4, w.nodes...)
+	awaitIdleConns(t, 4, w.nodes...)
 	return w
 }
 
 // reset ends the streams of m without a close notification.
-func (w *wiredCluster) reset(m *memberlist.Memberlist) {
+func (w *idleConnCluster) reset(m *memberlist.Memberlist) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, conn := range w.streams[m.LocalNode().Name] {
@@ -127,7 +127,7 @@ func (w *wiredCluster) reset(m *memberlist.Memberlist) {
 	}
 }
 
-func (w *wiredCluster) kill(m *memberlist.Memberlist) {
+func (w *idleConnCluster) kill(m *memberlist.Memberlist) {
 	w.mu.Lock()
 	w.killed = m.LocalNode().Name
 	w.mu.Unlock()
@@ -136,13 +136,13 @@ func (w *wiredCluster) kill(m *memberlist.Memberlist) {
 	m.Shutdown()
 }
 
-type wiredTransport struct {
+type idleConnTransport struct {
 	*memberlist.MockTransport
 	name string
-	w    *wiredCluster
+	w    *idleConnCluster
 }
 
-func (t wiredTransport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
+func (t idleConnTransport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	conn, err := t.MockTransport.DialAddressTimeout(a, timeout)
 	t.w.mu.Lock()
 	defer t.w.mu.Unlock()
@@ -157,8 +157,8 @@ func (t wiredTransport) DialAddressTimeout(a memberlist.Address, timeout time.Du
 	return nodetest.CountingConn{Conn: conn, Bytes: &t.w.traffic}, nil
 }
 
-// awaitWires waits until each of the nodes has this number of wires.
-func awaitWires(t *testing.T, want int, nodes ...*memberlist.Memberlist) {
+// awaitIdleConns waits until each of the nodes has this number of wires.
+func awaitIdleConns(t *testing.T, want int, nodes ...*memberlist.Memberlist) {
 	t.Helper()
 	for _, m := range nodes {
 		testkit.Await(t, fmt.Sprint(want, " wires of ", m.LocalNode().Name), 10*time.Millisecond, time.Minute, func() (any, bool) {
@@ -189,7 +189,7 @@ func TestIdleConnsFindACrash(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWiredCluster(t, change)
+				w := newIdleConnCluster(t, change)
 				if why := w.nodes[0].Status().NoQuickDetection; why != "" && runtime.GOOS != "windows" {
 					t.Errorf("no quick detection: %s", why)
 				}
@@ -206,10 +206,10 @@ func TestIdleConnsFindACrash(t *testing.T) {
 
 func TestIdleConnsCarryNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWiredCluster(t, nil)
+		w := newIdleConnCluster(t, nil)
 		w.traffic.Store(0)
 		time.Sleep(10 * time.Minute)
-		awaitWires(t, 4, w.nodes...)
+		awaitIdleConns(t, 4, w.nodes...)
 		if n := w.traffic.Load(); n != 0 {
 			t.Errorf("%d bytes on streams", n)
 		}
@@ -218,12 +218,12 @@ func TestIdleConnsCarryNothing(t *testing.T) {
 
 func TestResetIdleConnsAreOpenedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWiredCluster(t, nil)
+		w := newIdleConnCluster(t, nil)
 		w.reset(w.nodes[0])
 		time.Sleep(10 * time.Second)
 		wantEvidence(t, w.nodes[1:], "a", memberlist.EvidenceWireBroken, true)
 		wantEvidence(t, w.nodes[1:], "a", memberlist.EvidenceAccused, false)
-		awaitWires(t, 4, w.nodes...)
+		awaitIdleConns(t, 4, w.nodes...)
 	})
 }
 
@@ -237,12 +237,12 @@ func TestPlannedStopsBreakNoIdleConn(t *testing.T) {
 	for name, stop := range plannedStops {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWiredCluster(t, labelAndKey)
+				w := newIdleConnCluster(t, labelAndKey)
 				if err := stop(w.nodes[0]); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(3 * time.Second)
-				awaitWires(t, 0, w.nodes[0])
+				awaitIdleConns(t, 0, w.nodes[0])
 				wantEvidence(t, w.nodes[1:], "a", memberlist.EvidenceWireBroken, false)
 				wantEvidence(t, w.nodes[1:], "a", memberlist.EvidenceDead, false)
 			})
@@ -268,27 +268,27 @@ func TestOnlyTheEndOfTheStreamBreaksAnIdleConn(t *testing.T) {
 func TestOpenerThatGivesUpSendsACloseNotification(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool
-		w := newWiredCluster(t, func(c *memberlist.Config) { c.Transport = slowAnswers{c.Transport.(wiredTransport), &slow} })
+		w := newIdleConnCluster(t, func(c *memberlist.Config) { c.Transport = slowAnswers{c.Transport.(idleConnTransport), &slow} })
 		slow.Store(true)
-		streamsOf(w.nodes[0]).EndWires()
+		streamsOf(w.nodes[0]).EndIdleConns()
 		time.Sleep(time.Minute)
 		for _, m := range w.nodes {
 			wantEvidence(t, w.nodes, m.LocalNode().Name, memberlist.EvidenceWireBroken, false)
 		}
 		slow.Store(false)
 		time.Sleep(time.Minute)
-		awaitWires(t, 4, w.nodes...)
+		awaitIdleConns(t, 4, w.nodes...)
 	})
 }
 
 // slowAnswers dials streams whose answers never reach the reader while slow is set.
 type slowAnswers struct {
-	wiredTransport
+	idleConnTransport
 	slow *atomic.Bool
 }
 
 func (t slowAnswers) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	conn, err := t.wiredTransport.DialAddressTimeout(a, timeout)
+	conn, err := t.idleConnTransport.DialAddressTimeout(a, timeout)
 	if err == nil && t.slow.Load() {
 		conn = unansweredConn{conn}
 	}

@@ -25,7 +25,7 @@ func gateWithHosts(n int, now time.Time) *Gate {
 	return g
 }
 
-func (g *Gate) believesHost(now time.Time, i int) bool {
+func (g *Gate) acceptsHost(now time.Time, i int) bool {
 	g.hosts.sender = netip.AddrPortFrom(hostNumber(i), 7946)
 	return g.SentByMember(now)
 }
@@ -37,7 +37,7 @@ func TestUpdatesFromEveryMemberOfALargeTableCount(t *testing.T) {
 	g := gateWithHosts(n, now)
 	everyMember := func(when string) {
 		for i := 2; i < n; i++ {
-			if !g.believesHost(now, i) {
+			if !g.acceptsHost(now, i) {
 				t.Fatalf("%s: the update from member %d does not count", when, i)
 			}
 		}
@@ -45,12 +45,12 @@ func TestUpdatesFromEveryMemberOfALargeTableCount(t *testing.T) {
 	everyMember("at first")
 	moved := g.table.All()[1]
 	g.table.Set(moved, moved.Record().WithAddr(hostNumber(n).AsSlice()), now)
-	if g.believesHost(now, 1) || !g.believesHost(now, n) {
+	if g.acceptsHost(now, 1) || !g.acceptsHost(now, n) {
 		t.Error("the host from which a member has moved counts, or its new one does not")
 	}
 	g.table.Set(g.table.All()[0], &swim.Record{Node: swim.Node{Name: "n0", State: swim.Dead}}, now)
 	g.table.RemoveGone(func(*table.Member) bool { return true })
-	if g.believesHost(now, 0) {
+	if g.acceptsHost(now, 0) {
 		t.Error("the host of a removed member counts")
 	}
 	everyMember("with new places")
@@ -64,7 +64,7 @@ func BenchmarkSentByMember(b *testing.B) {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			for b.Loop() {
 				now = now.Add(time.Second)
-				g.believesHost(now, rng.IntN(n))
+				g.acceptsHost(now, rng.IntN(n))
 			}
 		})
 	}

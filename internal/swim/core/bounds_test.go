@@ -93,19 +93,19 @@ func TestUpdatesFromNonMembersAreIgnored(t *testing.T) {
 		ago      time.Duration
 		sender   string // where the update comes from
 		custom   bool   // the transport
-		believed bool
+		accepted bool
 	}{
-		{sender: b, believed: true},
+		{sender: b, accepted: true},
 		{sender: nonMember},
 		{sender: "10.0.0.1:1"}, // the host of this node
-		{sender: otherPort, believed: true},
+		{sender: otherPort, accepted: true},
 		{pings: []string{b}, sender: otherPort},
-		{pings: []string{b}, sender: otherPort, custom: true, believed: true},
-		{pings: []string{b, otherPort}, sender: "10.0.0.2:2", believed: true},
+		{pings: []string{b}, sender: otherPort, custom: true, accepted: true},
+		{pings: []string{b, otherPort}, sender: "10.0.0.2:2", accepted: true},
 		{pings: []string{otherPort}, sender: nonMember},
-		{pings: []string{nonMember}, sender: nonMember, believed: true},
+		{pings: []string{nonMember}, sender: nonMember, accepted: true},
 		{pings: []string{nonMember, nonMember}, sender: third},
-		{pings: []string{nonMember, second}, sender: third, believed: true},
+		{pings: []string{nonMember, second}, sender: third, accepted: true},
 		{pings: []string{nonMember, second}, ago: time.Minute, sender: second},
 		{pings: []string{b, otherPort}, ago: time.Minute, sender: otherPort},
 	} {
@@ -118,8 +118,8 @@ func TestUpdatesFromNonMembersAreIgnored(t *testing.T) {
 		for _, name := range []string{"b", "c"} {
 			s.Handle(now.Add(tt.ago), &swim.Message{Type: wire.TypeAlive, Alive: *testkit.Alive(name, 7, 3), From: swim.Endpoint{Addr: netip.MustParseAddrPort(tt.sender)}})
 		}
-		if newcomer, claim := s.table.Named("c") != nil, len(s.claims) > 0; newcomer != tt.believed || claim != tt.believed {
-			t.Errorf("%+v: believes a newcomer: %v, a new address: %v", tt, newcomer, claim)
+		if newMember, claim := s.table.Named("c") != nil, len(s.claims) > 0; newMember != tt.accepted || claim != tt.accepted {
+			t.Errorf("%+v: believes a newcomer: %v, a new address: %v", tt, newMember, claim)
 		}
 	}
 }
@@ -143,15 +143,15 @@ func TestUpdateFromANonMemberCausesADialWithAName(t *testing.T) {
 func TestUpdateFromANewMemberIsAccepted(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
-	believes := func(from string, a *wire.Alive) bool {
+	accepts := func(from string, a *wire.Alive) bool {
 		s.Handle(now, &swim.Message{Type: wire.TypeAlive, Alive: *a, From: swim.Endpoint{Addr: netip.MustParseAddrPort(from)}})
 		return s.table.Find(a.Node) != nil
 	}
 	const b, c = "10.0.0.2:7946", "10.0.0.3:7946"
-	if believes(c, testkit.Alive("d", 1, 4)) {
+	if accepts(c, testkit.Alive("d", 1, 4)) {
 		t.Error("believes c before it is a member")
 	}
-	if !believes(b, testkit.Alive("c", 1, 3)) || !believes(c, testkit.Alive("d", 1, 4)) {
+	if !accepts(b, testkit.Alive("c", 1, 3)) || !accepts(c, testkit.Alive("d", 1, 4)) {
 		t.Error("does not believe b about c, or c about d")
 	}
 }
@@ -228,18 +228,18 @@ func TestOtherUpdatesDoNotCrowdOutARefutation(t *testing.T) {
 // A compressed packet or push/pull holds very many leave messages or accusations. Each can name a higher
 // incarnation of the same member, which may be invented at a third party's address.
 func TestQuestionsAreBounded(t *testing.T) {
-	for heard, want := range map[bool]int{true: admit.MaxQuestions, false: admit.MaxUnverifiedQuestions} {
+	for verified, want := range map[bool]int{true: admit.MaxQuestions, false: admit.MaxUnverifiedQuestions} {
 		for state, kind := range map[swim.State]wire.Type{swim.Suspect: wire.TypeSuspect, swim.Left: wire.TypeDead} {
 			s, now := loneCore(func(p *swim.Params) { p.ProbeInterval = 0 })
 			s.handleAlive(now, testkit.Alive("victim", 1, 2))
 			m := s.table.Named("victim")
-			s.setUnverified(m, !heard)
+			s.setUnverified(m, !verified)
 			for range 2 {
 				for range 2 * admit.MaxQuestions {
 					s.Merge(now, Origin{}, []wire.NodeState{{Name: []byte("victim"), Incarnation: m.Incarnation() + 1, State: int(state)}})
 				}
 				if n := countSent(s, kind, "victim"); n != want {
-					t.Errorf("heard %v, state %d: %d packets, want %d", heard, state, n, want)
+					t.Errorf("heard %v, state %d: %d packets, want %d", verified, state, n, want)
 				}
 				now = now.Add(time.Second)
 			}
@@ -267,10 +267,10 @@ func TestSlowSuspectsStopNoPushPull(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.ProbeInterval = 0 })
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
 	for i := range 2 * maxSuspectPulls {
-		liar := testkit.Alive(fmt.Sprint("liar", i), 1, 9)
-		s.handleAlive(now, liar)
-		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: liar.Node, From: []byte("x")})
-		m := s.table.Find(liar.Node)
+		malicious := testkit.Alive(fmt.Sprint("liar", i), 1, 9)
+		s.handleAlive(now, malicious)
+		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: malicious.Node, From: []byte("x")})
+		m := s.table.Find(malicious.Node)
 		detailsOf(m).suspicion.finalProbe.onAck(s, now, nil)
 		s.restartSuspicion(now, m, now)
 	}

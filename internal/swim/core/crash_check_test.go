@@ -59,14 +59,14 @@ func TestNodeWithoutABrokenIdleConnRequestsTheDeadMsg(t *testing.T) {
 
 func TestDeadMsgAnswersOnlyThePacketThatAsked(t *testing.T) {
 	for delay, want := range map[time.Duration]int{0: 1, time.Millisecond: 0} {
-		v, verdicts := gossipingViewer(3), 0
+		v, deadMsgs := gossipingViewer(3), 0
 		v.lose("m1", swim.Dead)
 		v.crashChecks.askedAbout, v.crashChecks.askedAt = v.table.Named("m1"), v.now.Add(-delay)
 		for range 2 {
-			verdicts += len(v.pingFrom("m2", wire.Ping{SeqNo: 1}).Msgs) - 1
+			deadMsgs += len(v.pingFrom("m2", wire.Ping{SeqNo: 1}).Msgs) - 1
 		}
-		if verdicts != want {
-			t.Errorf("%v after the question: %d verdicts", delay, verdicts)
+		if deadMsgs != want {
+			t.Errorf("%v after the question: %d verdicts", delay, deadMsgs)
 		}
 	}
 }

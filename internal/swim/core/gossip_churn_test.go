@@ -138,7 +138,7 @@ func TestHighChurnKeepsToBytesAndPackets(t *testing.T) {
 	for _, tt := range []struct {
 		name           string
 		members, rate  int
-		accusations    bool
+		suspectMsgs    bool
 		packets, bytes int // a second, at most
 	}{
 		{"a steady flow", 1100, 100, false, 100, budget},
@@ -152,9 +152,9 @@ func TestHighChurnKeepsToBytesAndPackets(t *testing.T) {
 		minute := func() {
 			for i := range 6000 {
 				b.flow(tt.rate, 8, 10*time.Millisecond)
-				if tt.accusations && i%4 == 0 {
+				if tt.suspectMsgs && i%4 == 0 {
 					b.handleAlive(b.now, &wire.Alive{Incarnation: b.Member("m1").Incarnation + 1, Node: []byte("m1"), Addr: []byte{10, 1, 0, 1}, Port: 7946})
-				} else if tt.accusations && i%4 == 2 {
+				} else if tt.suspectMsgs && i%4 == 2 {
 					b.accuse(1)
 				}
 			}
@@ -280,15 +280,15 @@ func TestNoClassStarvesInHighChurn(t *testing.T) {
 	for b.packets < 60 {
 		b.pass(time.Millisecond)
 	}
-	accusations := 0
+	suspectMsgs := 0
 	for i := 2; i < 290; i++ {
-		accusations += b.sent[fmt.Sprint("suspect m", i)]
+		suspectMsgs += b.sent[fmt.Sprint("suspect m", i)]
 	}
 	if b.sent["dead m290"] == 0 || b.sent["alive m1100 1"] == 0 || b.sent[update] == 0 {
 		t.Errorf("the dead message was sent %d times, the join %d and the update %d; want each at least once", b.sent["dead m290"], b.sent["alive m1100 1"], b.sent[update])
 	}
-	if 35*accusations < b.bytes/2 {
-		t.Errorf("%d suspect messages of 35 bytes in %d bytes, want at least half of the bytes", accusations, b.bytes)
+	if 35*suspectMsgs < b.bytes/2 {
+		t.Errorf("%d suspect messages of 35 bytes in %d bytes, want at least half of the bytes", suspectMsgs, b.bytes)
 	}
 }
 

@@ -14,9 +14,10 @@ import (
 
 const noAck = time.Hour
 
-// floodLanes keeps all lanes full for ten seconds, and returns how many packets each target has got in the last five.
-// before runs in each tick. roundTrip says when the ack for the nth ping of a lane comes.
-func floodLanes(t *testing.T, before func(*Core, time.Time), roundTrip func(lane uint8, n int) time.Duration) map[swim.Endpoint]int {
+// floodQueues keeps all lanes full for ten seconds, and returns how many packets each target has
+// got in the last five. before runs in each tick. roundTrip says when the ack for the nth ping of a
+// lane comes.
+func floodQueues(t *testing.T, before func(*Core, time.Time), roundTrip func(queue uint8, n int) time.Duration) map[swim.Endpoint]int {
 	s, now := crowdedCore(31, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = time.Hour, 0, true })
 	now = pass(s, now, time.Minute)
 	var full transmit.Backlog
@@ -55,7 +56,7 @@ func floodLanes(t *testing.T, before func(*Core, time.Time), roundTrip func(lane
 func TestForwardingQueuesFollowTheirAcks(t *testing.T) {
 	const top, rounds = 600, 75 // packets in five seconds: of one lane at most, and of all rounds
 	for name, test := range map[string]struct {
-		roundTrip   func(lane uint8, n int) time.Duration
+		roundTrip   func(queue uint8, n int) time.Duration
 		least, most int // for each lane
 	}{
 		"quick acks":            {func(uint8, int) time.Duration { return 0 }, top - 1, top + 1},
@@ -67,7 +68,7 @@ func TestForwardingQueuesFollowTheirAcks(t *testing.T) {
 		"late acks":             {func(uint8, int) time.Duration { return 600 * time.Millisecond }, 1, 3},
 		"no acks":               {func(uint8, int) time.Duration { return noAck }, 1, 3},
 	} {
-		got := slices.Sorted(maps.Values(floodLanes(t, func(*Core, time.Time) {}, test.roundTrip)))
+		got := slices.Sorted(maps.Values(floodQueues(t, func(*Core, time.Time) {}, test.roundTrip)))
 		if len(got) != transmit.ForwardQueues || got[0] < test.least || got[len(got)-1] > test.most {
 			t.Errorf("%s: the targets got %v packets, want %d to %d each", name, got, test.least, test.most)
 		}
@@ -75,8 +76,8 @@ func TestForwardingQueuesFollowTheirAcks(t *testing.T) {
 }
 
 func TestSilentMemberStopsOnlyItsOwnForwardingQueue(t *testing.T) {
-	got := slices.Sorted(maps.Values(floodLanes(t, func(*Core, time.Time) {}, func(lane uint8, _ int) time.Duration {
-		return noAck * time.Duration(lane/transmit.ForwardQueues)
+	got := slices.Sorted(maps.Values(floodQueues(t, func(*Core, time.Time) {}, func(queue uint8, _ int) time.Duration {
+		return noAck * time.Duration(queue/transmit.ForwardQueues)
 	})))
 	if got[0] > 3 || got[1] < 599 {
 		t.Errorf("the targets got %v packets", got)
@@ -91,7 +92,7 @@ func TestForwardingFeedsNoOverload(t *testing.T) {
 		"failing transport": (*Core).WriteFailed,
 		"selection":         func(s *Core, _ time.Time) { s.Select(swim.Selection{Preferred: "m1"}) },
 	} {
-		if got := floodLanes(t, trouble, func(uint8, int) time.Duration { return 0 }); len(got) > 0 {
+		if got := floodQueues(t, trouble, func(uint8, int) time.Duration { return 0 }); len(got) > 0 {
 			t.Errorf("%s: forwarded packets by target = %v, want none", name, got)
 		}
 	}

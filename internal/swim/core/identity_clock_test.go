@@ -50,9 +50,9 @@ func TestMemberWithAKeyJoinsAndRefutesWithAnyClock(t *testing.T) {
 					continue
 				}
 				v.now = rightClock
-				accusation := &wire.Suspect{Node: []byte("m0"), Incarnation: v.incarnation, From: []byte("m2")}
-				peer.handleSuspect(peer.now, accusation)
-				v.handleSuspect(v.now, accusation)
+				msg := &wire.Suspect{Node: []byte("m0"), Incarnation: v.incarnation, From: []byte("m2")}
+				peer.handleSuspect(peer.now, msg)
+				v.handleSuspect(v.now, msg)
 				peer.hear(v.signedRecord())
 				if peer.Member("m0").State != swim.Alive {
 					t.Errorf("require %v: a member that started in %d cannot refute at a node in %d", require, own.Year(), other.Year())

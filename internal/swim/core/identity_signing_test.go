@@ -59,7 +59,7 @@ func TestOnlyARestartWithALowIncarnationIsSuspected(t *testing.T) {
 		later   time.Duration
 		higher  uint32
 		port    uint16
-		accused bool
+		suspect bool
 	}{
 		"a restart":            {1, time.Minute, 0, 1, true},
 		"the same process":     {1, 0, 0, 1, false},
@@ -71,7 +71,7 @@ func TestOnlyARestartWithALowIncarnationIsSuspected(t *testing.T) {
 		m := v.table.Named("m1")
 		a.Node, a.Addr, a.Port, a.Incarnation = []byte("m1"), m.Record().Addr, tt.port, m.Incarnation()+tt.higher
 		v.hear(a)
-		if n := countSent(v.Core, wire.TypeSuspect, "m1"); (n > 0) != tt.accused {
+		if n := countSent(v.Core, wire.TypeSuspect, "m1"); (n > 0) != tt.suspect {
 			t.Errorf("%s: %d accusations", name, n)
 		}
 	}

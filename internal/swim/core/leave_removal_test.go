@@ -177,9 +177,9 @@ func TestUnconfirmedLeaveMessageOfTheOriginalIsGossipedOnceMore(t *testing.T) {
 
 func TestWhenALeaverIsWatchedForItsExit(t *testing.T) {
 	for _, tt := range []struct {
-		members          int
-		rtt              time.Duration
-		unheard, watched bool
+		members             int
+		rtt                 time.Duration
+		unverified, watched bool
 	}{
 		{leaveDirect, time.Millisecond, false, true},
 		{leaveDirect + 1, time.Millisecond, false, false},
@@ -189,7 +189,7 @@ func TestWhenALeaverIsWatchedForItsExit(t *testing.T) {
 	} {
 		v := gossipingViewer(tt.members)
 		m := v.table.Named("m1")
-		v.setUnverified(m, tt.unheard)
+		v.setUnverified(m, tt.unverified)
 		if tt.rtt > 0 {
 			m.RTT.Observe(tt.rtt)
 		}

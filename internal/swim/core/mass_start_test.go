@@ -49,27 +49,27 @@ func newStarter(lag time.Duration, members int) *starter {
 	setLag(s.Core, lag)
 	s.p.Off &^= swim.MechPattern | swim.MechPauseCheck
 	for range members {
-		s.newcomer()
+		s.newMember()
 	}
 	s.syncAgain(s.now)
 	return s
 }
 
-func (s *starter) newcomer() {
+func (s *starter) newMember() {
 	addLikeSelf(s.Core, s.now, fmt.Sprint("new", s.table.Len()), byte(100+s.table.Len()))
 }
 
 // pushPulls lets the time pass, and returns the partners.
-func (s *starter) pushPulls(d time.Duration) (partners []string) {
+func (s *starter) pushPulls(d time.Duration) (peers []string) {
 	for until := s.now.Add(d); s.now.Before(until); {
 		s.now = s.now.Add(10 * time.Millisecond)
 		s.Expire(s.now)
 		for _, d := range s.effects().Dials {
-			partners = append(partners, d.To.Name)
+			peers = append(peers, d.To.Name)
 			s.Dialed(s.now, d.ID, true)
 		}
 	}
-	return partners
+	return peers
 }
 
 func TestNewMembersWithoutDeltaSyncCauseNoPushPull(t *testing.T) {

@@ -24,8 +24,8 @@ func crowdedCore(n int, change func(*swim.Params)) (*Core, time.Time) {
 	return s, pass(s, now, time.Second)
 }
 
-// accuseAll gives the core an accusation of each other member.
-func accuseAll(s *Core, now time.Time, incarnation uint32) {
+// suspectAll gives the core an accusation of each other member.
+func suspectAll(s *Core, now time.Time, incarnation uint32) {
 	for _, m := range s.table.All() {
 		if m != s.self {
 			s.handleSuspect(now, &wire.Suspect{Incarnation: incarnation, Node: []byte(m.Name()), From: []byte("accuser")})
@@ -142,7 +142,7 @@ func TestProbesOfAnIntervalAreBounded(t *testing.T) {
 	start, most := 0, 0
 	for i := range 20 {
 		s.health.AnySuspicionRefuted(time.Time{})
-		accuseAll(s, now, uint32(i+1))
+		suspectAll(s, now, uint32(i+1))
 		start = 0
 		now = observe(s, now, s.p.ProbeInterval, func(fx *swim.Effects) { start += countTraces(fx, swim.TraceProbeStart) })
 		most = max(most, start)
@@ -187,10 +187,10 @@ func TestFewProbeASuspectThemselves(t *testing.T) {
 		p.PauseTolerance, p.PushPullInterval = 1500*time.Millisecond, 0
 		p.Off |= swim.MechFollowUp
 	})
-	looked, accused := 0, 0
+	looked, suspected := 0, 0
 	for i := range 10 {
-		accuseAll(s, now, uint32(i+1))
-		accused += s.table.Len() - 1
+		suspectAll(s, now, uint32(i+1))
+		suspected += s.table.Len() - 1
 		looked += countTraces(s.fx, swim.TraceProbeStart)
 		for _, m := range s.table.All() {
 			if m == s.self {
@@ -207,8 +207,8 @@ func TestFewProbeASuspectThemselves(t *testing.T) {
 		s.fx.Reset()
 	}
 	k, _, _ := s.p.SuspicionTimes(s.table.Len())
-	if mean := accused * 2 * (k + 1) / s.table.Len(); looked < mean/2 || looked > 2*mean {
-		t.Errorf("%d of %d accusations made this node look for itself, want about %d", looked, accused, mean)
+	if mean := suspected * 2 * (k + 1) / s.table.Len(); looked < mean/2 || looked > 2*mean {
+		t.Errorf("%d of %d accusations made this node look for itself, want about %d", looked, suspected, mean)
 	}
 }
 
@@ -358,7 +358,7 @@ func TestPassingOnIsBounded(t *testing.T) {
 // X44: without a ProbeInterval a node sends no probe, not even after an accusation.
 func TestNobodyIsProbedWithoutAnInterval(t *testing.T) {
 	s, now := crowdedCore(10, func(p *swim.Params) { p.ProbeInterval, p.PauseTolerance = 0, time.Second })
-	accuseAll(s, now, 1)
+	suspectAll(s, now, 1)
 	observe(s, now, 10*time.Second, func(fx *swim.Effects) {
 		for _, e := range fx.Trace {
 			if e.Kind == swim.TraceProbeStart {

@@ -33,7 +33,7 @@ func TestAckThatEndsIsolationHasTheSealingOfItsPing(t *testing.T) {
 		}
 	}
 	s.fx.Reset()
-	makeDeaf(s, now, time.Second)
+	makeIsolated(s, now, time.Second)
 	s.Handle(now, &swim.Message{Type: wire.TypePing, Sealing: swim.SealOld, Ping: wire.Ping{SeqNo: 1}})
 	if len(s.fx.Datagrams) != 4 {
 		t.Fatalf("%d packets, want three pings and the ack", len(s.fx.Datagrams))

@@ -277,7 +277,7 @@ func TestLateAcksStarveANodeThatHasJustStarted(t *testing.T) {
 
 func TestStarvedNodeWaitsAsLongAsItsPresentTableAllows(t *testing.T) {
 	s, now := crowdedCore(9, nil)
-	m, accused := s.table.Named("m0"), now
+	m, suspect := s.table.Named("m0"), now
 	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")})
 	for i := 9; i < 119; i++ {
 		s.handleAlive(now, testkit.Alive(fmt.Sprint("m", i), 1, byte(i)))
@@ -287,8 +287,8 @@ func TestStarvedNodeWaitsAsLongAsItsPresentTableAllows(t *testing.T) {
 		s.health.Paused(0)
 		now = answerOthers(s, now, time.Second)
 	}
-	if _, shortest, longest := s.p.SuspicionTimes(120); now.Sub(accused) < longest || now.Sub(accused) > longest+shortest {
-		t.Errorf("the suspicion lasts %v; the longest timeout is %v", now.Sub(accused), longest)
+	if _, shortest, longest := s.p.SuspicionTimes(120); now.Sub(suspect) < longest || now.Sub(suspect) > longest+shortest {
+		t.Errorf("the suspicion lasts %v; the longest timeout is %v", now.Sub(suspect), longest)
 	}
 }
 

@@ -422,9 +422,9 @@ func TestBroadcastsWaitForANewMember(t *testing.T) {
 		s, now := loneCore(func(p *swim.Params) { p.UserGossip = true })
 		s.handleAlive(now, testkit.Alive("b", 1, 2))
 		now = now.Add(time.Second)
-		newcomer := testkit.Alive("c", 1, 3)
-		newcomer.Vsn = append(newcomer.Vsn[:6:6], flags)
-		s.handleAlive(now, newcomer)
+		newMember := testkit.Alive("c", 1, 3)
+		newMember.Vsn = append(newMember.Vsn[:6:6], flags)
+		s.handleAlive(now, newMember)
 		first := map[string]time.Duration{} // when each member was first offered broadcasts
 		for after := time.Duration(0); after <= s.p.GossipInterval; after += time.Millisecond {
 			s.Expire(now.Add(after))

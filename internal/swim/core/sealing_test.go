@@ -108,19 +108,19 @@ func TestOnlyRefutationsAndNewSuspicionsOfTheNodeAreSafeToReplay(t *testing.T) {
 
 func TestChallengeAndProofReachTheirRecipient(t *testing.T) {
 	v := newViewer(0, 3)
-	living, dead := v.table.Named("m1").Endpoint(), v.table.Named("m2").Endpoint()
+	live, dead := v.table.Named("m1").Endpoint(), v.table.Named("m2").Endpoint()
 	v.lose("m2", swim.Dead)
 	v.effects()
 	v.Challenge(swim.Endpoint{})
 	v.p.RequiresNames = true
 	v.Challenge(swim.Endpoint{Addr: dead.Addr})
-	v.Challenge(swim.Endpoint{Addr: living.Addr})
-	v.Challenge(swim.Endpoint{Addr: living.Addr, Name: "successor"})
+	v.Challenge(swim.Endpoint{Addr: live.Addr})
+	v.Challenge(swim.Endpoint{Addr: live.Addr, Name: "successor"})
 	if got := v.recipients(); got != "m1 successor" {
 		t.Errorf("the challenges go to %q", got)
 	}
-	v.AnswerChallenge(&living, &wire.Ping{}, nil)
-	if d := v.effects().Datagrams[0]; d.To.Addr != living.Addr || d.Sealing != swim.SealNew {
+	v.AnswerChallenge(&live, &wire.Ping{}, nil)
+	if d := v.effects().Datagrams[0]; d.To.Addr != live.Addr || d.Sealing != swim.SealNew {
 		t.Errorf("the proof is %+v", d)
 	}
 }

@@ -52,9 +52,9 @@ func TestLeaverStaysMarkedIfAMergeOvertakesTheAcks(t *testing.T) {
 		stale := &s.reconcile.Stale
 		stale.Observe(now, true)
 		stale.Observe(now, false)
-		for _, living := range s.table.All()[2:] {
-			seq, _ := stale.Ask(now, living.Name())
-			stale.HeardOf(living.Name())
+		for _, live := range s.table.All()[2:] {
+			seq, _ := stale.Ask(now, live.Name())
+			stale.HeardOf(live.Name())
 			stale.Acked(seq)
 		}
 		s.observeReception(now)

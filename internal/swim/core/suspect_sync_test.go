@@ -51,7 +51,7 @@ func TestProbeThatOnlyTCPAnswersFetchesTheRefutationAndProlongsTheNext(t *testin
 	setRoundTrip(m, 380*time.Millisecond)
 	s.startProbe(now, m)
 	p := detailsOf(m).probe
-	accuseAll(s, now, 1)
+	suspectAll(s, now, 1)
 	p.pingOverStream(s, now)
 	s.Dialed(now, p.stream, true)
 	p.endUnacked(s, now)
@@ -69,7 +69,7 @@ func TestOverloadedNodeFetchesNoRefutation(t *testing.T) {
 	s.recordEvidence(now, m, swim.Evidence{Kind: swim.EvidenceStreamOK})
 	s.adjustHealth(1)
 	s.health.Paused(2 * time.Second)
-	accuseAll(s, now, 1)
+	suspectAll(s, now, 1)
 	if s.suspectPulls != 0 {
 		t.Errorf("%d push/pulls", s.suspectPulls)
 	}

@@ -146,14 +146,14 @@ func TestSecondRoundHasATargetInThePatternOfAll(t *testing.T) {
 }
 
 func TestOneIndirectPingPeerIsFromAThirdZone(t *testing.T) {
-	liar := slices.Repeat([]string{"a", "b"}, 45)
-	liar[0] = "c"
+	malicious := slices.Repeat([]string{"a", "b"}, 45)
+	malicious[0] = "c"
 	for name, tt := range map[string]struct {
 		zones       []string
 		least, most int // of 300 probes, those with a helper in zone c
 	}{
 		"three zones":                    {[]string{"a", "b", "c"}, 300, 300},
-		"one member claims a third zone": {liar, 0, 300 * (thirdZoneTries + 3) / 90},
+		"one member claims a third zone": {malicious, 0, 300 * (thirdZoneTries + 3) / 90},
 	} {
 		s, now := zonedCore(tt.zones, nil)
 		third := 0

@@ -48,9 +48,9 @@ func TestForgedMembersEndNoSearchForASeed(t *testing.T) {
 	h, now := loneSearch()
 	h.join(now, "b", 2)
 	h.RememberSeeds(now, []swim.Seed{{Arg: "10.0.0.9", Addr: netip.MustParseAddrPort("10.0.0.9:7946")}})
-	invented := h.join(now, "invented", 9)
+	forged := h.join(now, "invented", 9)
 	h.SeedTried(now, "10.0.0.9", true) // because it is the address of a member
-	h.die(now, invented)
+	h.die(now, forged)
 	if try, _ := h.howToTry(now, &h.seeds[0]); !try {
 		t.Error("the seed is no longer tried")
 	}

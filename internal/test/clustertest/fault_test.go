@@ -281,11 +281,11 @@ func (w *world) forge(n *node, t *memberlisttest.Transport, perSecond float64) (
 }
 
 // forgeReports lets a process tell its cluster each second that the victim loses packets, until stop is called.
-func (w *world) forgeReports(liar *process, victim *node) (stop func()) {
+func (w *world) forgeReports(malicious *process, victim *node) (stop func()) {
 	return w.repeat(time.Second, func() {
 		for _, p := range w.observers() {
-			if p.node.letter == liar.node.letter {
-				liar.link.Transport.WriteTo(scenario.ForgeReport(victim.name, liar.node.name, liar.link.AddrPort()), p.link.Addr())
+			if p.node.letter == malicious.node.letter {
+				malicious.link.Transport.WriteTo(scenario.ForgeReport(victim.name, malicious.node.name, malicious.link.AddrPort()), p.link.Addr())
 			}
 		}
 	})

@@ -14,8 +14,8 @@ import (
 // them so. They must not believe it.
 func TestClusterIsolatedMemberConvincesNobody(t *testing.T) {
 	inCluster(t, 8, nil, func(t *testing.T, c *cluster) {
-		deaf := c.remove(7)
-		c.network.Cut(memberlisttest.Any, deaf.name)
+		isolated := c.remove(7)
+		c.network.Cut(memberlisttest.Any, isolated.name)
 		c.settle(3 * time.Minute)
 		for _, m := range c.members {
 			for _, other := range c.members {
@@ -23,12 +23,12 @@ func TestClusterIsolatedMemberConvincesNobody(t *testing.T) {
 			}
 			// The deaf member does not answer, so it is declared dead. Its refutations still
 			// arrive, but must not make it come and go for ever.
-			if got := len(m.events.About(deaf.name)); got > 4 {
-				t.Errorf("%s was told %d events about the deaf member: %v", m.name, got, m.events.About(deaf.name))
+			if got := len(m.events.About(isolated.name)); got > 4 {
+				t.Errorf("%s was told %d events about the deaf member: %v", m.name, got, m.events.About(isolated.name))
 			}
 		}
 		c.network.Heal()
-		c.members = append(c.members, deaf)
+		c.members = append(c.members, isolated)
 		c.untilAllSee(3*time.Minute, 8)
 	})
 }

@@ -65,7 +65,7 @@ func (l *listener) split(b []byte) {
 	}
 }
 
-func (c *cluster) startListeningLiar(hear func(l *listener, in *swim.Message)) *liar {
+func (c *cluster) startListeningMalicious(hear func(l *listener, in *swim.Message)) *malicious {
 	edit := c.edit
 	defer func() { c.edit = edit }()
 	c.edit = func(conf *memberlist.Config) {
@@ -75,7 +75,7 @@ func (c *cluster) startListeningLiar(hear func(l *listener, in *swim.Message)) *
 		go l.run()
 		c.t.Cleanup(func() { close(l.stop) })
 	}
-	return c.startLiar()
+	return c.startMalicious()
 }
 
 // recording holds what one member has signed.
@@ -87,9 +87,9 @@ type recording struct {
 
 // recordALife lets a liar drive the incarnation of m01 ahead of the clock, and record what m01 signs until it
 // leaves. It returns when all have forgotten m01.
-func (c *cluster) recordALife() (l *liar, old *member, records []wire.Alive, leaveMessage wire.Dead) {
+func (c *cluster) recordALife() (l *malicious, old *member, records []wire.Alive, leaveMessage wire.Dead) {
 	var r recording
-	l = c.startListeningLiar(func(_ *listener, in *swim.Message) {
+	l = c.startListeningMalicious(func(_ *listener, in *swim.Message) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if string(in.Alive.Node) == "m01" && string(in.Alive.Meta) == "former" {
@@ -184,11 +184,11 @@ func TestLostMaliciousMemberGetsFewChecks(t *testing.T) {
 		conf.MetricLabels = []metrics.Label{sink.Label}
 	}, func(t *testing.T, c *cluster) {
 		lost := c.remove(2)
-		invented := recordOf(lost, 1, "")
-		invented.Node = []byte("invented")
-		invented = signedAs(invented, authorityRequired.identity(lost.name, 0), keyOf("liar", 0))
+		forgedMember := recordOf(lost, 1, "")
+		forgedMember.Node = []byte("invented")
+		forgedMember = signedAs(forgedMember, authorityRequired.identity(lost.name, 0), keyOf("liar", 0))
 		table := wire.PushPullHeader{Nodes: 1 + 1500}.Append(nil)
-		for _, a := range append([]wire.Alive{signedAs(recordOf(lost, 1, ""), authorityRequired.identity(lost.name, 0), keyOf(lost.name, 0))}, slices.Repeat([]wire.Alive{invented}, 1500)...) {
+		for _, a := range append([]wire.Alive{signedAs(recordOf(lost, 1, ""), authorityRequired.identity(lost.name, 0), keyOf(lost.name, 0))}, slices.Repeat([]wire.Alive{forgedMember}, 1500)...) {
 			table = wire.NodeState{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}.Append(table)
 		}
 		lost.Shutdown()
@@ -230,7 +230,7 @@ func TestMaliciousMemberCausesNoMassJoin(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	inCluster(t, 10, authorityRequired.edit, func(t *testing.T, c *cluster) {
-		l, key := c.startLiar(), keyOf("liar", 0)
+		l, key := c.startMalicious(), keyOf("liar", 0)
 		c.settle(gossipTime)
 		before := c.network.Stats().StreamBytes
 		for i := range uint32(20) {
@@ -262,7 +262,7 @@ func TestConflictNeedsACertificate(t *testing.T) {
 			conf.Conflict = &told
 		}
 	}, func(t *testing.T, c *cluster) {
-		l := c.startLiar()
+		l := c.startMalicious()
 		squatter := c.startWith("m01", nil, c.network.Transport("squatter"))
 		c.remove(4)
 		for _, forged := range forgeries(authorityRequired, recordOf(squatter, highIncarnations()[0], "")) {
@@ -292,7 +292,7 @@ func TestCopyOfAnIdentityLearnsThatItsNameIsTaken(t *testing.T) {
 // The member has crashed and come back at another address, and the liar has got the old one.
 func TestMaliciousMemberAtAFormerAddressGetsNoName(t *testing.T) {
 	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
-		l := c.startLiar()
+		l := c.startMalicious()
 		old := c.crash(1)
 		c.untilGone(time.Minute, old.name)
 		c.start(old.name, c.network.Transport("moved"))
@@ -318,7 +318,7 @@ func TestForgedIndirectAcksHideACrashOnlyInASmallCluster(t *testing.T) {
 	}
 	for n, hidden := range map[int]bool{5: true, 8: false} {
 		inCluster(t, n-1, edit, func(t *testing.T, c *cluster) {
-			c.startListeningLiar(func(l *listener, in *swim.Message) {
+			c.startListeningMalicious(func(l *listener, in *swim.Message) {
 				if req := in.IndirectPing; in.Type == wire.TypeIndirectPing {
 					from, _ := netip.AddrFromSlice(req.SourceAddr)
 					l.WriteTo(wire.Ack{SeqNo: req.SeqNo}.Append(nil), netip.AddrPortFrom(from, req.SourcePort).String())
@@ -358,7 +358,7 @@ func TestReplayOfAForgottenMemberDelaysItsReturn(t *testing.T) {
 // names need a certificate.
 func TestMaliciousMemberRemovesAMemberThatPauses(t *testing.T) {
 	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
-		l, victim := c.startLiar(), c.remove(1)
+		l, victim := c.startMalicious(), c.remove(1)
 		id := &memberlist.Identity{Key: keyOf("liar", 0)}
 		squatter := c.startWith(victim.name, id, c.network.Transport("squatter"))
 		c.remove(4)

@@ -30,7 +30,7 @@ type site struct {
 	addrs   []string
 	keys    atomic.Pointer[[][]byte]
 
-	dropsInbound, dropsOutbound, dropsWires, refused, keysFail, noFiles atomic.Bool
+	dropsInbound, dropsOutbound, dropsIdleConns, refused, keysFail, noFiles atomic.Bool
 
 	listed    atomic.Pointer[[]string] // the seeds; at first addrs
 	m0Outside bool                     // so the others may have seed-missing about m0
@@ -95,7 +95,7 @@ func (s *site) create(i int, change func(*memberlist.Config)) {
 	transport, err := s.network.TransportAt(c.Name, netip.MustParseAddrPort(s.addrs[i]))
 	s.must(err)
 	c.Transport, c.Alive = firewall{transport, s, i}, firewall{transport, s, i}
-	c.DisableTcpPingsForNode = func(name string) bool { return s.dropsWires.Load() && (i == 0 || name == "m0") }
+	c.DisableTcpPingsForNode = func(name string) bool { return s.dropsIdleConns.Load() && (i == 0 || name == "m0") }
 	c.KeySource = func(context.Context) ([][]byte, error) {
 		if i == 0 && s.keysFail.Load() {
 			return nil, os.ErrNotExist
@@ -201,7 +201,7 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 		}},
 		{"inbound TCP", "tcp-blocked", nextInbound, func(s *site, on bool) { s.dropsInbound.Store(on) }},
 		{"crash detection", "slow-crash-detection", time.Minute, func(s *site, on bool) {
-			s.dropsWires.Store(on)
+			s.dropsIdleConns.Store(on)
 			if on {
 				s.restart(0, time.Second, nil)
 			}

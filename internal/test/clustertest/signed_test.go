@@ -90,21 +90,21 @@ func (m *member) join(other *member) error {
 	return err
 }
 
-// liar is a member that also sends forged messages to all members.
-type liar struct {
+// malicious is a member that also sends forged messages to all members.
+type malicious struct {
 	c *cluster
 	*member
 	transport *memberlisttest.Transport
 }
 
-func (c *cluster) startLiar() *liar {
+func (c *cluster) startMalicious() *malicious {
 	transport := c.network.Transport("liar")
-	l := &liar{c, c.start("liar", transport), transport}
+	l := &malicious{c, c.start("liar", transport), transport}
 	c.untilAllSee(repairTime, len(c.members))
 	return l
 }
 
-func (l *liar) say(messages ...interface{ Append([]byte) []byte }) {
+func (l *malicious) say(messages ...interface{ Append([]byte) []byte }) {
 	for _, msg := range messages {
 		for _, m := range l.c.members {
 			l.transport.WriteTo(msg.Append(nil), m.LocalNode().Address())
@@ -154,7 +154,7 @@ func TestMemberCannotSpeakForAnother(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	attack := func(c *cluster, tr trust) (victim *member) {
-		victim, l := c.members[1], c.startLiar()
+		victim, l := c.members[1], c.startMalicious()
 		for _, incarnation := range highIncarnations() {
 			moved := recordOf(victim, incarnation, "forged")
 			moved.Addr = l.LocalNode().Addr
@@ -197,7 +197,7 @@ func TestMemberCannotSpeakForAnother(t *testing.T) {
 
 func TestMaliciousMemberCannotHideACrash(t *testing.T) {
 	eachTrust(t, 5, func(t *testing.T, c *cluster, tr trust) {
-		l := c.startLiar()
+		l := c.startMalicious()
 		l.say(recordOf(c.members[1], highIncarnations()[2], "")) // takes the victim to the limit
 		c.settle(time.Second)
 		victim, began := c.crash(1), time.Now()
@@ -220,11 +220,11 @@ func TestMaliciousMemberCannotHideACrash(t *testing.T) {
 // The liar is a member, and invents members at its own address. It has a certificate only for its own name.
 func TestAuthorityKeepsForgedMembersOut(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
-		l := c.startLiar()
+		l := c.startMalicious()
 		for i := range 50 {
-			invented := recordOf(l.member, uint32(time.Now().Unix()), "")
-			invented.Node = fmt.Append(nil, "invented", i) // the authority has certified that name, and its owner is down
-			for _, forged := range forgeries(authorityRequired, invented) {
+			forgedMember := recordOf(l.member, uint32(time.Now().Unix()), "")
+			forgedMember.Node = fmt.Append(nil, "invented", i) // the authority has certified that name, and its owner is down
+			for _, forged := range forgeries(authorityRequired, forgedMember) {
 				l.say(forged)
 			}
 		}
@@ -241,7 +241,7 @@ func TestMaliciousMemberCannotGiveAMemberAKey(t *testing.T) {
 	inCluster(t, 4, firstUse.edit, func(t *testing.T, c *cluster) {
 		victim := c.startWith("old", nil, c.network.Transport("old"))
 		victim.join(c.members[0])
-		l, own := c.startLiar(), keyOf("liar", 0)
+		l, own := c.startMalicious(), keyOf("liar", 0)
 		c.network.Pause("old") // or its answer would undo the damage before the test looks
 		l.say(signedAs(recordOf(victim, 1000, ""), &memberlist.Identity{Key: own}, own))
 		for _, m := range c.members {
@@ -272,12 +272,12 @@ func TestJoinSaysWhyAnIdentityIsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, 3, authorityRequired.edit, func(t *testing.T, c *cluster) {
-				newcomer := c.startWith("new", test.id, c.network.Transport("new"))
+				newMember := c.startWith("new", test.id, c.network.Transport("new"))
 				c.remove(3)
-				if err := newcomer.join(c.members[0]); !errors.Is(err, memberlist.ErrIdentity) || !strings.Contains(err.Error(), test.want) || newcomer.NumMembers() != 1 {
-					t.Errorf("its Join: %v; it has %d members", err, newcomer.NumMembers())
+				if err := newMember.join(c.members[0]); !errors.Is(err, memberlist.ErrIdentity) || !strings.Contains(err.Error(), test.want) || newMember.NumMembers() != 1 {
+					t.Errorf("its Join: %v; it has %d members", err, newMember.NumMembers())
 				}
-				if err := c.members[1].join(newcomer); !errors.Is(err, memberlist.ErrIdentity) || !strings.Contains(err.Error(), test.want) {
+				if err := c.members[1].join(newMember); !errors.Is(err, memberlist.ErrIdentity) || !strings.Contains(err.Error(), test.want) {
 					t.Errorf("a member's Join: %v", err)
 				}
 				c.settle(repairTime)
@@ -328,7 +328,7 @@ func TestRestartBelowTheFormerIncarnation(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	restartWithAnIdentity(t, func(c *cluster) {
-		accuser := &liar{c: c, transport: c.network.Transport("accuser")}
+		accuser := &malicious{c: c, transport: c.network.Transport("accuser")}
 		defer accuser.transport.Shutdown()
 		accuser.say(wire.Suspect{Incarnation: uint32(time.Now().Unix()), Node: []byte("m03"), From: []byte("m00")})
 		c.settle(repairTime)
@@ -448,7 +448,7 @@ func TestAccuserCannotOutrunTheSigner(t *testing.T) {
 	testkit.Heavy(t)
 	for _, delay := range []time.Duration{0, 300 * time.Millisecond} {
 		withRemoteSigner(t, firstUse, delay, func(t *testing.T, c *cluster, victim *member, signer *remoteSigner) {
-			l, began := c.startLiar(), time.Now()
+			l, began := c.startMalicious(), time.Now()
 			for incarnation := highIncarnations()[0]; time.Since(began) < 30*time.Second; incarnation += 2 {
 				l.say(wire.Dead{Incarnation: incarnation, Node: []byte(victim.name), From: []byte("liar")}, leaveMessageOf(victim, incarnation+1))
 			}
@@ -521,9 +521,9 @@ func TestIdleMembersDoNotRepeatTheirKeys(t *testing.T) {
 	}
 }
 
-// joinStorm lets 128 members join within 0.1 s. It returns the time until all know each other, and the bytes that
-// an average member has sent in 10 s.
-func joinStorm(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes int) {
+// massJoin lets 128 members join within 0.1 s. It returns the time until all know each other, and
+// the bytes that an average member has sent in 10 s.
+func massJoin(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes int) {
 	const n = 128
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, seed, func(conf *memberlist.Config) {
@@ -553,15 +553,15 @@ func joinStorm(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes i
 func TestJoinStormWithIdentities(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
-	joinStorm(t, noKeys, 1)
+	massJoin(t, noKeys, 1)
 	for _, want := range []struct {
 		trust trust
 		kB    int
 		time  time.Duration
 	}{{firstUse, 65, 500 * time.Millisecond}, {authorityRequired, 180, 2 * time.Second}} {
-		took, bytes := joinStorm(t, want.trust, 1)
+		took, bytes := massJoin(t, want.trust, 1)
 		if took > want.time { // by chance, gossip and both push/pulls can miss the same update
-			took, bytes = joinStorm(t, want.trust, 2)
+			took, bytes = massJoin(t, want.trust, 2)
 		}
 		if bytes > 1000*want.kB || took > want.time {
 			t.Errorf("%q: want %d KB and %v at most", want.trust, want.kB, want.time)

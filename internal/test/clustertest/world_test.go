@@ -282,9 +282,9 @@ func (w *world) processesAt(seeds []string) map[netip.AddrPort]*process {
 	return found
 }
 
-// isSought reports whether a process that has not just restarted with p has joined through the node and the address
-// of p. w.mu is held.
-func (w *world) isSought(p *process) bool {
+// isReconnectedTo reports whether a process that has not just restarted with p has joined through
+// the node and the address of p. w.mu is held.
+func (w *world) isReconnectedTo(p *process) bool {
 	return slices.ContainsFunc(w.nodes, func(n *node) bool {
 		if n.process == nil || n.process.leaving || slices.Contains(p.fellows, n) {
 			return false
@@ -326,7 +326,7 @@ func (w *world) end(p *process, leaves bool) {
 	if !leaves {
 		w.network.Cut(name, memberlisttest.Any)
 		w.network.Cut(memberlisttest.Any, name)
-		w.bury(p)
+		w.recordEnd(p)
 	}
 	w.calls.Go(func() {
 		if list != nil {
@@ -337,7 +337,7 @@ func (w *world) end(p *process, leaves bool) {
 		}
 		p.link.Shutdown()
 		if leaves {
-			w.bury(p)
+			w.recordEnd(p)
 		} else {
 			w.network.Mend(name, memberlisttest.Any)
 			w.network.Mend(memberlisttest.Any, name)
@@ -352,8 +352,8 @@ func (w *world) processOf(n *node) *process {
 	return n.process
 }
 
-// bury notes that a process has ended.
-func (w *world) bury(p *process) {
+// recordEnd records that a process has ended.
+func (w *world) recordEnd(p *process) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p.ended = time.Now()
@@ -372,7 +372,7 @@ func (w *world) seedsOf(p *process) (seeds []string) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if p.fellows != nil && w.isSought(p) {
+	if p.fellows != nil && w.isReconnectedTo(p) {
 		for _, n := range p.fellows {
 			if at := w.addresses[n]; n.letter == p.node.letter && (w.running[at] == nil || w.running[at].node == n) {
 				seeds = append(seeds, at.String())

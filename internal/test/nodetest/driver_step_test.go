@@ -27,10 +27,10 @@ func TestSlowStepLeavesNoOldHealthScore(t *testing.T) {
 			}}
 		})
 		time.Sleep(5 * time.Second)
-		accusation := wire.Suspect{Incarnation: nodetest.IncarnationInTable(a, "a"), Node: []byte("a"), From: []byte("b")}
+		suspectMsg := wire.Suspect{Incarnation: nodetest.IncarnationInTable(a, "a"), Node: []byte("a"), From: []byte("b")}
 		nodetest.PartOf[driver.Driver](a).BeginDirect(func(s *core.Core, now time.Time) swim.Ticket {
 			s.Handle(now, &swim.Message{Type: wire.TypePing, From: swim.Endpoint{Host: "slow:1"}})
-			s.Handle(now, &swim.Message{Type: wire.TypeSuspect, Suspect: accusation})
+			s.Handle(now, &swim.Message{Type: wire.TypeSuspect, Suspect: suspectMsg})
 			return 0
 		})
 		time.Sleep(time.Minute)

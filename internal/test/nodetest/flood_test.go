@@ -80,9 +80,9 @@ func TestFloodsCauseNoFalseDeath(t *testing.T) {
 			}
 			var attack, samples sync.WaitGroup
 			attack.Go(func() { flood.attack(ctx, addr) })
-			var asked, answered, accused, refuted int
+			var asked, answered, suspect, refuted int
 			samples.Go(func() { asked, answered = pingUntil(enough, peers[0], m) })
-			samples.Go(func() { accused, refuted = accuseUntil(enough, m, addr) })
+			samples.Go(func() { suspect, refuted = accuseUntil(enough, m, addr) })
 			samples.Wait()
 			lasted := time.Since(began)
 			used, waited = testkit.CPUTime()-used, testkit.WaitedForCPU()-waited
@@ -90,12 +90,12 @@ func TestFloodsCauseNoFalseDeath(t *testing.T) {
 			attack.Wait()
 			runtime.ReadMemStats(&after)
 			t.Logf("%.1f MB/s in packets for %.1f s; %.1f s on processors and %.1f s waiting for them; %d of %d pings answered and %d of %d accusations refuted meanwhile; heap %+d MB",
-				float64(sent.Load())/1e6/lasted.Seconds(), lasted.Seconds(), used.Seconds(), waited.Seconds(), answered, asked, refuted, accused, (int64(after.HeapAlloc)-int64(before.HeapAlloc))>>20)
+				float64(sent.Load())/1e6/lasted.Seconds(), lasted.Seconds(), used.Seconds(), waited.Seconds(), answered, asked, refuted, suspect, (int64(after.HeapAlloc)-int64(before.HeapAlloc))>>20)
 			// Under the race detector the node is ten times slower, but the kernel is
 			// not, so packets are lost before the node reads them.
 			if !testkit.RaceEnabled {
-				if refuted < accused/4 {
-					t.Errorf("%d of %d accusations were refuted", refuted, accused)
+				if refuted < suspect/4 {
+					t.Errorf("%d of %d accusations were refuted", refuted, suspect)
 				}
 				if answered < asked/2 { // R72
 					t.Errorf("%d of %d pings were answered", answered, asked)
@@ -129,7 +129,7 @@ func pingUntil(enough func(asked int) bool, from, m *memberlist.Memberlist) (ask
 
 // accuseUntil sends m accusations against itself without a pause, and counts how many m
 // refutes within 200 ms.
-func accuseUntil(enough func(accused int) bool, m *memberlist.Memberlist, addr *net.TCPAddr) (accused, refuted int) {
+func accuseUntil(enough func(suspect int) bool, m *memberlist.Memberlist, addr *net.TCPAddr) (suspect, refuted int) {
 	conn, err := net.Dial("udp", addr.String())
 	if err != nil {
 		return hostileSamples, 0
@@ -137,9 +137,9 @@ func accuseUntil(enough func(accused int) bool, m *memberlist.Memberlist, addr *
 	defer conn.Close()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	for !enough(accused) {
+	for !enough(suspect) {
 		now := IncarnationInTable(m, m.LocalNode().Name)
-		accused++
+		suspect++
 		conn.Write(wire.Suspect{Incarnation: now, Node: []byte(m.LocalNode().Name), From: []byte("node1")}.Append(nil))
 		for end := time.Now().Add(200 * time.Millisecond); ; <-tick.C {
 			if IncarnationInTable(m, m.LocalNode().Name) > now {
@@ -151,7 +151,7 @@ func accuseUntil(enough func(accused int) bool, m *memberlist.Memberlist, addr *
 			}
 		}
 	}
-	return accused, refuted
+	return suspect, refuted
 }
 
 // sent is how many bytes the current flood of packets has sent.

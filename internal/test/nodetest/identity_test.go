@@ -74,12 +74,12 @@ func TestOneGuessedAckChangesNoKey(t *testing.T) {
 func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)
-		invented := SignedRecord("", 1, &memberlist.Identity{Key: OwnKey(3)})
+		forgedMember := SignedRecord("", 1, &memberlist.Identity{Key: OwnKey(3)})
 		for i := range 2 * ChecksPerSecond {
-			invented.Node = fmt.Append(nil, "invented", i)
-			flagged := invented
-			flagged.Vsn = wire.Credential{}.Into(invented.Vsn)
-			Tell(m, invented, flagged)
+			forgedMember.Node = fmt.Append(nil, "invented", i)
+			flagged := forgedMember
+			flagged.Vsn = wire.Credential{}.Into(forgedMember.Vsn)
+			Tell(m, forgedMember, flagged)
 		}
 		Tell(m, wire.Suspect{Incarnation: 1, Node: Friend.Node, From: []byte("liar")}, SignedRecord("friend", 2, id))
 		if IncarnationOf(m, "friend") != 1 || asked(tap, "friend") == 0 {

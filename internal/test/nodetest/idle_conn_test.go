@@ -10,8 +10,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// askForWire sends friend's request for a wire, and returns the type of the answer.
-func askForWire(t *testing.T, m *memberlist.Memberlist, tap *TapTransport) wire.Type {
+// askForIdleConn sends friend's request for a wire, and returns the type of the answer.
+func askForIdleConn(t *testing.T, m *memberlist.Memberlist, tap *TapTransport) wire.Type {
 	near, far := net.Pipe()
 	t.Cleanup(func() { near.Close() })
 	tap.Streams <- far
@@ -30,11 +30,11 @@ func TestIdleConnOfANonMemberIsRefusedAndNoneHoldsUpShutdown(t *testing.T) {
 		c, tap := TapConfig("a")
 		c.Wires, c.ProbeInterval = 2, time.Second
 		m := Start(t, c)
-		if got := askForWire(t, m, tap); got != wire.TypeError {
+		if got := askForIdleConn(t, m, tap); got != wire.TypeError {
 			t.Errorf("a non-member gets %v", got)
 		}
 		Befriend(m)
-		if got := askForWire(t, m, tap); got != wire.TypeAck {
+		if got := askForIdleConn(t, m, tap); got != wire.TypeAck {
 			t.Errorf("a member gets %v", got)
 		}
 		synctest.Wait()

@@ -177,9 +177,9 @@ func TestNewcomersAreConfirmed(t *testing.T) {
 		if Find(a, "b") == nil || Find(b, "a") == nil || a.NumMembers() != 2 {
 			t.Errorf("a sees %v, b sees %v", a.Members(), b.Members())
 		}
-		deaf := Start(t, MockConfig(&network, "deaf"))
-		at := deaf.LocalNode()
-		deaf.Shutdown()
+		isolated := Start(t, MockConfig(&network, "deaf"))
+		at := isolated.LocalNode()
+		isolated.Shutdown()
 		ghost := wire.Alive{Incarnation: 1, Node: []byte("deaf"), Addr: at.Addr, Port: at.Port, Vsn: []byte{1, 5, 2, 0, 0, 0}}
 		Tell(a, ghost)
 		time.Sleep(time.Minute)

@@ -297,9 +297,9 @@ func TestDialerSurvivesAnyAnswerToItsHello(t *testing.T) {
 // Only the answer to a join may bring any number of members.
 func TestAnswerToAHelloCannotPassForAJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const invented = 5000
-		table := wire.PushPullHeader{Nodes: invented, Join: true}.Append(nil)
-		for i := range invented {
+		const forgedMember = 5000
+		table := wire.PushPullHeader{Nodes: forgedMember, Join: true}.Append(nil)
+		for i := range forgedMember {
 			table = nodetest.StateOf(nodetest.CrowdMember(i, 1)).Append(table)
 		}
 		conf, tap := nodetest.TapConfig("self")

@@ -24,7 +24,7 @@ import (
 
 func TestLogTellsAWrongAddressFromBlockedUDP(t *testing.T) {
 	for _, tt := range []struct {
-		accused, reached bool
+		suspect, reached bool
 		want             string
 	}{{true, false, "others do not reach"}, {true, true, "packets are lost"}, {false, false, "packets are lost"}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestLogTellsAWrongAddressFromBlockedUDP(t *testing.T) {
 				r.Trace(&swim.TraceEvent{Kind: kind, Node: "b"}, time.Now(), nodetest.PartOf[driver.Driver](m))
 			}
 			time.Sleep(time.Minute)
-			if tt.accused {
+			if tt.suspect {
 				trace(swim.TraceRefuted)
 			}
 			if tt.reached {

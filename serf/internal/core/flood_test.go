@@ -21,13 +21,13 @@ func among(members int) *story {
 }
 
 // send offers events of 55 bytes at that rate, and returns how many were taken. The first lanes take all that waits.
-func (s *story) send(perSecond int, lasts time.Duration, lanes int) (taken int) {
+func (s *story) send(perSecond int, lasts time.Duration, queues int) (taken int) {
 	for end := s.now.Add(lasts); s.now.Before(end); s.now = s.now.Add(time.Second / time.Duration(perSecond)) {
 		if s.SendEvent(s.now, message.Event{Name: []byte("deploy"), Payload: make([]byte, 16)}) {
 			taken++
 		}
-		for lane := range lanes {
-			s.TakeForwarded(s.now, lane, 1, messageOverhead, 1<<20)
+		for queue := range queues {
+			s.TakeForwarded(s.now, queue, 1, messageOverhead, 1<<20)
 		}
 		s.ForwardAcks([]uint32{1})
 		for s.HasEvent() {
@@ -82,12 +82,12 @@ func TestForwardingQueueThatStandsStillEndsAfterTheFlood(t *testing.T) {
 }
 
 func TestRoundsCarryEventsOnlyIfMostForwardingQueuesDoNot(t *testing.T) {
-	for lanes, want := range map[int]bool{transmit.ForwardQueues / 2: true, transmit.ForwardQueues/2 + 1: false} {
+	for queues, want := range map[int]bool{transmit.ForwardQueues / 2: true, transmit.ForwardQueues/2 + 1: false} {
 		s := among(100)
-		s.send(1000, time.Second, lanes)
+		s.send(1000, time.Second, queues)
 		s.send(1000, time.Millisecond, 0)
 		if got := s.Broadcasts(s.now, messageOverhead, s.p.PacketSize); len(got) > 0 != want {
-			t.Errorf("with %d lanes, a round has %d events", lanes, len(got))
+			t.Errorf("with %d lanes, a round has %d events", queues, len(got))
 		}
 	}
 }

@@ -74,8 +74,8 @@ func TestRingCountsWhatItGivesUp(t *testing.T) {
 	for i := range uint32(events) {
 		s.HandleMessage(s.now, (&message.Event{LTime: uint64(2000 + i), Name: []byte("e")}).Encode())
 		s.now = s.now.Add(time.Millisecond)
-		for lane := range transmit.ForwardQueues {
-			s.TakeForwarded(s.now, lane, 2+i, messageOverhead, 1)
+		for queue := range transmit.ForwardQueues {
+			s.TakeForwarded(s.now, queue, 2+i, messageOverhead, 1)
 		}
 	}
 	if f := &s.gossip.flood; len(f.ring.packets) > maxRingPackets || len(f.forwardQueues[transmit.Ring]) > ringFactor*64 {

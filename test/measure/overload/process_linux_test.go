@@ -67,7 +67,7 @@ func run(s setup, share limit, seconds int, use *gauge) record {
 	<-starts()
 
 	r := record{joined: never, known: never}
-	began, clock := time.Now(), processorClock(cmd.Process.Pid)
+	began, clock := time.Now(), cpuClock(cmd.Process.Pid)
 	check(json.NewEncoder(in).Encode(s))
 	var reading sync.WaitGroup
 	reading.Go(func() {
@@ -122,8 +122,8 @@ func throttle(p *os.Process, clock func() time.Duration, share limit, seconds in
 	return used, capped
 }
 
-// processorClock returns a clock of the time that all threads of a process use from now on.
-func processorClock(pid int) func() time.Duration {
+// cpuClock returns a clock of the time that all threads of a process use from now on.
+func cpuClock(pid int) func() time.Duration {
 	read := func() time.Duration {
 		var now unix.Timespec
 		check(unix.ClockGettime(int32(^pid<<3|2), &now)) // the clock that clock_getcpuclockid(3) names

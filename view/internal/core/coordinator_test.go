@@ -262,8 +262,8 @@ func TestHowManyDrainingKeysAreAnnounced(t *testing.T) {
 	})
 }
 
-// nextCommittee returns the names for which reseat proposes seats, or to whom it hands over.
-func (g *group) nextCommittee() (names string) {
+// nextVoters returns the names for which reseat proposes seats, or to whom it hands over.
+func (g *group) nextVoters() (names string) {
 	g.co.reconfigureVoters()
 	if heir := g.co.raft.BasicStatus().LeadTransferee; heir != 0 {
 		return "to " + g.voter.address(heir).Name
@@ -285,7 +285,7 @@ func depart(names string) func(*group) {
 }
 
 func TestWhoBecomesAVoter(t *testing.T) {
-	outcomes(t, asItIs, (*group).nextCommittee, map[string]when{
+	outcomes(t, asItIs, (*group).nextVoters, map[string]when{
 		"": {
 			"all is well": asItIs, "all leave": depart("abcde"), "a leaving voter completes three": depart("bde"),
 			"a voter is late":                   func(g *group) { g.p["b"].renewedAt = 0 },
@@ -316,7 +316,7 @@ func TestWhoBecomesAVoter(t *testing.T) {
 			},
 		},
 	})
-	outcomes(t, depart("b"), (*group).nextCommittee, map[string]when{
+	outcomes(t, depart("b"), (*group).nextVoters, map[string]when{
 		"": {
 			"two others are unfit": func(g *group) { g.p["d"].unfit, g.p["e"].unfit = true, true },
 			"a non-member waits": func(g *group) {
@@ -326,7 +326,7 @@ func TestWhoBecomesAVoter(t *testing.T) {
 			},
 		},
 	})
-	outcomes(t, func(g *group) { g.s.Voters = 5 }, (*group).nextCommittee, map[string]when{
+	outcomes(t, func(g *group) { g.s.Voters = 5 }, (*group).nextVoters, map[string]when{
 		"abced": {"four stay": func(g *group) { g.p["b"].departs, g.p["b"].record.Standby = true, true }},
 		"acd":   {"three stay": depart("be")},
 	})
@@ -354,7 +354,7 @@ func TestNewProcessVotesBesideAnOlderSingleVoter(t *testing.T) {
 		g.now += tc.age
 		b := g.p["b"]
 		b.sent, b.renewedAt, b.verifiedAt = g.now+tc.older, g.now, g.now
-		if got := g.nextCommittee(); got != tc.want {
+		if got := g.nextVoters(); got != tc.want {
 			t.Errorf("coordinator's age %v, b older by %v: proposed voters = %q, want %q", tc.age, tc.older, got, tc.want)
 		}
 	}
@@ -363,15 +363,15 @@ func TestNewProcessVotesBesideAnOlderSingleVoter(t *testing.T) {
 func TestCoordinatorHandsOverWhenItsHeartbeatsBeginToGetLost(t *testing.T) {
 	ticks := func(g *group, byB, byC int) { // of ten heartbeats
 		for range 12 {
-			for seat, answers := range map[uint64]int{2: byB, 3: byC} {
+			for voterID, answers := range map[uint64]int{2: byB, 3: byC} {
 				for i := range 10 {
-					g.voter.sendRaft(&pb.Message{Type: pb.MsgHeartbeat.Enum(), To: &seat})
-					g.voter.sendRaft(&pb.Message{Type: pb.MsgApp.Enum(), To: &seat})
+					g.voter.sendRaft(&pb.Message{Type: pb.MsgHeartbeat.Enum(), To: &voterID})
+					g.voter.sendRaft(&pb.Message{Type: pb.MsgApp.Enum(), To: &voterID})
 					kind := pb.MsgVoteResp
 					if i < answers {
 						kind = pb.MsgHeartbeatResp
 					}
-					g.voter.handleRaft(&pb.Message{Type: &kind, To: new(uint64(1))}, g.voter.address(seat))
+					g.voter.handleRaft(&pb.Message{Type: &kind, To: new(uint64(1))}, g.voter.address(voterID))
 				}
 			}
 			g.co.evaluateLoss()

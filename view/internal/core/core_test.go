@@ -35,8 +35,8 @@ func TestVoterStandsStillAfterAFailedWrite(t *testing.T) {
 	g := newGroup("abc")
 	fillDisk(g)
 	before := g.currentFileState()
-	forNewSeat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(9)), Term: new(uint64(9))}
-	g.Handle(&wire.Message{Kind: wire.Raft, Epoch: g.epoch, ToDisk: g.self.Disk, Raft: must(proto.Marshal(forNewSeat))})
+	forNewVoter := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(9)), Term: new(uint64(9))}
+	g.Handle(&wire.Message{Kind: wire.Raft, Epoch: g.epoch, ToDisk: g.self.Disk, Raft: must(proto.Marshal(forNewVoter))})
 	g.now += testLease / 2
 	g.Run()
 	if after := g.currentFileState(); after != before || len(g.outbox) > 0 {

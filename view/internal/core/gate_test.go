@@ -62,7 +62,7 @@ func checkRaftPromise(r *pb.Message, f *wire.File, require func(bool, string)) {
 		return
 	}
 	last := unmarshal(f.Snapshot, new(pb.Snapshot)).GetMetadata().GetIndex() + uint64(len(f.Entries))
-	voted := func(seat uint64) bool { return hard.GetTerm() == r.GetTerm() && hard.GetVote() == seat }
+	voted := func(voterID uint64) bool { return hard.GetTerm() == r.GetTerm() && hard.GetVote() == voterID }
 	switch r.GetType() {
 	case pb.MsgVote, pb.MsgHeartbeat:
 		require(voted(r.GetFrom()), unstoredVote)
@@ -81,8 +81,8 @@ func checkStatePromise(rev uint64, l *raftLog, require func(bool, string)) {
 		}
 		if before := l.machine.State; len(data) > 0 && before.Rev < rev {
 			l.machine.Apply(must(wire.DecodeEntry(data)))
-			for _, seat := range before.Outgoing {
-				require(l.machine.State.IsVoter(seat.Disk), unstoredDismissal)
+			for _, voterID := range before.Outgoing {
+				require(l.machine.State.IsVoter(voterID.Disk), unstoredDismissal)
 			}
 		}
 	}

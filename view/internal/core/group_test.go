@@ -41,8 +41,8 @@ func newGroup(names string) *group {
 	c.voter = newVoter(&c.node, 1, firstLog(&state.Machine{State: s, NextVoterID: 4}))
 	check(c.voter.raft.Campaign())
 	c.voter.drain()
-	for _, seat := range s.VoterSet[1:] {
-		c.voter.raft.ApplyConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: &seat.ID})
+	for _, voterID := range s.VoterSet[1:] {
+		c.voter.raft.ApplyConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: &voterID.ID})
 	}
 	c.voter.drain()
 	g := &group{c, c.voter.coordinator, &c.member, c.voter.state(), map[string]*process{}}

@@ -382,10 +382,10 @@ func TestMemberNeverReturnsToAnEarlierState(t *testing.T) {
 	g := newGroup("abc")
 	g.learn(state.Change{VoterSet: g.s.VoterSet[:1]})
 	newest := g.m.newest()
-	for _, outline := range []state.Summary{g.s.Summary, {Rev: 7, Number: 4}} {
-		g.m.handleAnswer(&wire.Message{State: &state.State{Summary: outline}})
+	for _, summary := range []state.Summary{g.s.Summary, {Rev: 7, Number: 4}} {
+		g.m.handleAnswer(&wire.Message{State: &state.State{Summary: summary}})
 		if g.m.newest() != newest {
-			t.Fatalf("it has taken %+v", outline)
+			t.Fatalf("it has taken %+v", summary)
 		}
 	}
 }

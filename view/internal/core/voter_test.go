@@ -40,12 +40,12 @@ func TestMalformedRaftMessageIsDropped(t *testing.T) {
 }
 
 func TestVoterDoesNotAnswerForItsFormerID(t *testing.T) {
-	for seat, want := range map[uint64]string{1: "", 4: "b"} {
+	for voterID, want := range map[uint64]string{1: "", 4: "b"} {
 		g := newGroup("abc")
 		g.voter = newVoter(&g.node, 4, emptyLog())
-		g.receiveRaft(encodeRaft(pb.MsgVote, 2, seat, 3))
+		g.receiveRaft(encodeRaft(pb.MsgVote, 2, voterID, 3))
 		if got := g.takeRecipients(); got != want {
-			t.Errorf("a request to seat %d: answers to %q, want %q", seat, got, want)
+			t.Errorf("a request to seat %d: answers to %q, want %q", voterID, got, want)
 		}
 	}
 }
@@ -77,15 +77,15 @@ func TestWhichChangeOfPeersExpeditesAnElection(t *testing.T) {
 			g.SetPeers(strings.Split(after, ""), nil)
 		}
 	}
-	hastened := func(g *group) bool { return g.voter.electAt < g.now+g.voter.timeout() }
-	outcomes(t, (*group).followB, hastened, map[bool]when{
+	expedited := func(g *group) bool { return g.voter.electAt < g.now+g.voter.timeout() }
+	outcomes(t, (*group).followB, expedited, map[bool]when{
 		true:  {"the leader goes": peers("abc", "ac")},
 		false: {"a voter returns": peers("ab", "abc"), "the leader was never listed": peers("ac", "acd")},
 	})
 	outcomes(t, func(g *group) {
 		g.followB()
 		check(g.voter.raft.ForgetLeader())
-	}, hastened, map[bool]when{
+	}, expedited, map[bool]when{
 		true:  {"no leader, and a voter returns": peers("a", "ac")},
 		false: {"no leader, and another member returns": peers("a", "ad")},
 	})

@@ -28,8 +28,8 @@ var settings = state.Settings{Lease: time.Second, Voters: 3}
 func TestFieldsSurviveBothVersions(t *testing.T) {
 	for _, rules := range []state.Rules{state.FirstRules, state.StandbyRules} {
 		m := &state.Member{Name: "a", Hash: state.Hash("a"), Boot: 1, Wants: settings}
-		outline := state.Summary{Rev: 2, Settings: settings, VoterSet: []state.Voter{{ID: 1}}}
-		s := &state.State{Summary: outline, Members: []*state.Member{m}, Rules: rules}
+		summary := state.Summary{Rev: 2, Settings: settings, VoterSet: []state.Voter{{ID: 1}}}
+		s := &state.State{Summary: summary, Members: []*state.Member{m}, Rules: rules}
 		change := &state.Change{Rev: 3, Joined: s.Members, Rules: rules}
 		if rules == state.StandbyRules {
 			m.Standby, s.Offset, change.Offset, change.Toggled = true, 4, 5, []uint64{1, 2}
@@ -40,7 +40,7 @@ func TestFieldsSurviveBothVersions(t *testing.T) {
 		roundTrip(t, &state.Machine{State: s}, EncodeMachine, DecodeMachine)
 		roundTrip(t, &Message{Rules: rules, Kind: Renew, Partial: partial, Floor: 9}, (*Message).Encode, Decode)
 		roundTrip(t, &Message{Rules: rules, Kind: Answer, Partial: partial, State: s}, (*Message).Encode, Decode)
-		file := &File{Rules: rules, Epoch: 1, Summary: outline, HardState: []byte{1}, Snapshot: []byte{2}, Offset: 3, Floor: 4}
+		file := &File{Rules: rules, Epoch: 1, Summary: summary, HardState: []byte{1}, Snapshot: []byte{2}, Offset: 3, Floor: 4}
 		roundTrip(t, file, (*File).Encode, DecodeFile)
 		if b := EncodeEntry(entry); EntryRules(b) != rules || EntryRules(nil) != state.FirstRules {
 			t.Errorf("rules %d: the entry %x needs %d", rules, b, EntryRules(b))

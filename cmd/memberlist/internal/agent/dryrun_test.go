@@ -62,7 +62,7 @@ func TestPrintConfigFindsWhatTheStartWould(t *testing.T) {
 	}
 }
 
-func rehearse(t *testing.T, args string) (*Options, string) {
+func runDry(t *testing.T, args string) (*Options, string) {
 	t.Helper()
 	o, err := Load(strings.Fields("-print-config -bind 127.0.0.1:0 -socket off "+args), environment{}.lookup)
 	if err != nil {
@@ -79,7 +79,7 @@ func rehearse(t *testing.T, args string) (*Options, string) {
 func warnsAsTheStartFails(t *testing.T, args string) {
 	t.Helper()
 	before, _ := os.ReadDir(".")
-	_, warnings := rehearse(t, args)
+	_, warnings := runDry(t, args)
 	if after, _ := os.ReadDir("."); fmt.Sprint(after) != fmt.Sprint(before) {
 		t.Errorf("%s: the files were %v, and are %v", args, before, after)
 	}
@@ -126,7 +126,7 @@ func TestPrintConfigWarnsOfMissingPermissions(t *testing.T) {
 	for args, want := range map[string]string{
 		"-snapshot s": noSnapshot, "-tags-file t": "the tags are not saved", "-key-file key": "could not save the keys",
 	} {
-		if _, got := rehearse(t, args); !strings.Contains(got, want) || !strings.Contains(got, "permission denied") {
+		if _, got := runDry(t, args); !strings.Contains(got, want) || !strings.Contains(got, "permission denied") {
 			t.Errorf("%s: got %q, want %q in it", args, got, want)
 		}
 	}
@@ -134,7 +134,7 @@ func TestPrintConfigWarnsOfMissingPermissions(t *testing.T) {
 
 func TestPrintConfigShowsTheSavedTags(t *testing.T) {
 	inFolderWith(t, map[string]string{"tags": `{"drain": "yes", "v": "1"}`, "tags.base": `{"v": "1"}`})
-	o, _ := rehearse(t, "-tags-file tags -tag v=2")
+	o, _ := runDry(t, "-tags-file tags -tag v=2")
 	if want := (Setting{"tag", "drain=yes,v=2", "flag, tags"}); !slices.Contains(o.Settings, want) {
 		t.Errorf("%v is not among %v", want, o.Settings)
 	}
