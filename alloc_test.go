@@ -126,7 +126,8 @@ func TestUserBudget(t *testing.T) {
 	})
 }
 
-// Short plain packets of the program share their allocations, and the text of the address is not made anew.
+// Short plain packets of the program share their allocations, and the text of the address is not
+// made again.
 func TestSendToAddressBudget(t *testing.T) {
 	transport := &lastAddress{Transport: new(MockNetwork).NewTransport("a")}
 	c := loopback("a")

@@ -63,8 +63,8 @@ func withKey(c *Config)      { c.SecretKey = []byte("0123456789abcdef") }
 func withLabel(c *Config)    { c.Label = "cluster" }
 func uncompressed(c *Config) { c.EnableCompression = false }
 
-// meet adds the members with numbers in [from, to). It uses a push/pull, because by gossip the
-// node accepts only 4096 newcomers a minute.
+// meet adds the members with numbers in [from, to). It uses a push/pull, because by gossip the node
+// accepts only 4096 new members a minute.
 func (n *idle) meet(tb testing.TB, from, to int) {
 	tb.Helper()
 	message := wire.PushPullHeader{Nodes: to - from}.Append(nil)

@@ -41,7 +41,7 @@ func TestDoubtfulReportsANodeWhoseProbesAllFail(t *testing.T) {
 		for _, other := range names[1:] {
 			network.Cut("a", other)
 		}
-		for range 120 { // a must go on receiving, because a node that is deaf withholds no accusation
+		for range 120 { // a must go on receiving, because a node that is isolated withholds no suspect message
 			if err := lists[1].SendBestEffort(lists[0].LocalNode(), []byte("noise")); err != nil {
 				t.Fatal(err)
 			}

@@ -1,4 +1,5 @@
-// Clusters with identities, and liars among them, are tested in internal/test/clustertest.
+// Clusters with identities, and malicious members among them, are tested in
+// internal/test/clustertest.
 
 package memberlist_test
 

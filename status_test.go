@@ -385,7 +385,8 @@ var passing = regexp.MustCompile(`\b\d+(\.\d+)?(ms|[smh])(\d+[sm])?\b|:\d{5}\b|\
 func kind(line string) string { return passing.ReplaceAllString(line[len("15:04:05 "):], "#") }
 
 // transcript returns the first line of each kind from WARN on. It leaves out push/pulls that
-// failed, because a member chooses the partner of a push/pull at random. The list of problems has its own tests.
+// failed, because a member chooses the peer of a push/pull at random. The list of problems has its
+// own tests.
 func (l *hourLog) transcript() (lines []string) {
 	seen := map[string]bool{}
 	for _, line := range l.lines {

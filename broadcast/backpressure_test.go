@@ -61,12 +61,12 @@ func TestQuickRateNeedsARecentAckOfEachPeer(t *testing.T) {
 	c.sendDigests(now)
 	for _, p := range c.peers {
 		if isQuick(now) {
-			t.Errorf("the pace is quick before the ack of %s", p.node.Name)
+			t.Errorf("the rate is quick before the ack of %s", p.node.Name)
 		}
 		c.handleAck(now.Add(quickFor/2), fullAck(c, p))
 	}
 	if !isQuick(now.Add(quickFor-1)) || isQuick(now.Add(quickFor)) {
-		t.Error("the quick pace does not end quickFor after the digests were sent")
+		t.Error("the quick rate does not end quickFor after the digests were sent")
 	}
 }
 
@@ -110,7 +110,7 @@ func TestBusyCPUCausesNoLongBurstAtTheQuickRate(t *testing.T) {
 	}
 }
 
-// The links carry the slow pace, and not the quick one.
+// The links carry the normal rate, and not the quick one.
 func TestSlowLinksLoseNothing(t *testing.T) {
 	testkit.Long(t)
 	for _, bandwidth := range []int{300_000, 500_000, 750_000} {

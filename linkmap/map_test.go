@@ -118,7 +118,7 @@ func TestMaliciousMemberWeighsLittle(t *testing.T) {
 		}
 	}
 	if n := len(m.byName["m0"].sent); n < 60 || n > 110 {
-		t.Errorf("%d probes of 9,000 in a minute are believed", n)
+		t.Errorf("%d probes of 9,000 in a minute are accepted", n)
 	}
 }
 

@@ -79,7 +79,7 @@ func TestDistantMemberKeepsItsKeysAgainstOneAccuser(t *testing.T) {
 			suspected := len(c.rings[1].Snapshot().members) == 3
 			time.Sleep(5 * time.Second)
 			if back := c.untilOthersHave(4); back > 0 || !suspected {
-				c.Errorf("accusation %d: suspected %v; its keys are back %v late", i, suspected, back)
+				c.Errorf("suspect message %d: suspected %v; its keys are back %v late", i, suspected, back)
 			}
 		}
 	})

@@ -14,7 +14,7 @@ import (
 // startAmong starts node 0 among members that do not run. Only Follow retries its seeds.
 func (w *world) startAmong(members int) *memberlist.Memberlist {
 	list := w.start(0, quiet, func(c *memberlist.Config) { c.HealInterval = -1 })
-	w.invent(list, members)
+	w.addAbsent(list, members)
 	return list
 }
 

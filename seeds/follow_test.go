@@ -126,7 +126,7 @@ func TestListedMembersCauseNoJoin(t *testing.T) {
 	inWorld(t, func(w *world) {
 		const members = 1000
 		list := w.start(0, func(c *memberlist.Config) { c.ProbeInterval, c.GossipInterval, c.PushPullInterval = 0, 0, 0 })
-		w.invent(list, members)
+		w.addAbsent(list, members)
 		var asked atomic.Int64
 		w.follow(list, func(context.Context) ([]string, error) {
 			asked.Add(1)
@@ -146,8 +146,8 @@ func TestListedMembersCauseNoJoin(t *testing.T) {
 	})
 }
 
-// invent lets list join a seed that answers with a table of members 1 to n-1.
-func (w *world) invent(list *memberlist.Memberlist, n int) {
+// addAbsent lets list join a seed that answers with a table of members 1 to n-1.
+func (w *world) addAbsent(list *memberlist.Memberlist, n int) {
 	seed, err := w.network.TransportAt("n1", netip.MustParseAddrPort(addressOf(1)))
 	if err != nil {
 		w.t.Fatal(err)

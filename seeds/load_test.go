@@ -16,7 +16,7 @@ func TestFewMembersJoinANewSeed(t *testing.T) {
 	for _, followers := range []int{1, members} {
 		inWorld(t, func(w *world) {
 			list := w.start(0, quiet)
-			w.invent(list, members)
+			w.addAbsent(list, members)
 			w.start(members, quiet)
 			for range followers {
 				w.follow(list, fixed(addressOf(members)))
@@ -35,7 +35,7 @@ func TestFewMembersJoinAMissingSeed(t *testing.T) {
 	for _, members := range []int{3, 33, 200} {
 		inWorld(t, func(w *world) {
 			list := w.start(0, quiet)
-			w.invent(list, members)
+			w.addAbsent(list, members)
 			seed := addressOf(members)
 			for name, row := range map[string]struct {
 				tried     time.Time
@@ -79,7 +79,7 @@ func TestFollowLeavesALostSeedToFewMembers(t *testing.T) {
 		time.Sleep(time.Second)
 		seed.Leave(time.Second)
 		seed.Shutdown()
-		w.invent(list, members)
+		w.addAbsent(list, members)
 		time.Sleep(2 * time.Minute)
 		if joins := w.joins.Load(); joins < 5 || joins > 80 {
 			t.Errorf("%d joins in two minutes, want about 35", joins)

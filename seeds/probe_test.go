@@ -150,7 +150,7 @@ func (slowly) NotifyPingComplete(*memberlist.Node, time.Duration, []byte) {
 
 func TestReadyWaitsForTheWholeJoinAndNoLonger(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.invent(w.start(0), 600)
+		w.addAbsent(w.start(0), 600)
 		list := w.start(600, func(c *memberlist.Config) { c.Alive = slowly{} })
 		go list.Join(addresses(0, 1))
 		w.expectReady(400*time.Millisecond, list, "not joined")

@@ -70,7 +70,7 @@ func TestSnapshotIsWrittenSoonAfterALongCalm(t *testing.T) {
 		pass(5 * time.Minute)
 		c.join(c.start("b"), n)
 		pass(flushInterval)
-		c.equal("the file has the newcomer", has("alive: b "), true)
+		c.equal("the file has the new member", has("alive: b "), true)
 
 		pass(5 * time.Minute)
 		c.must(os.Remove(n.conf.SnapshotPath))

@@ -14,9 +14,10 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// The events must arrive in every run, but docs/limits.md bounds the load only "usually", so the median is checked.
-// Each member draws the time and the partner of its repairs, and a repair is two push/pulls, of which the first only reads.
-// So five members that happen to choose one partner in one second exceed the limit, in up to one run of a hundred.
+// The events must arrive in every run, but docs/limits.md bounds the load only "usually", so the
+// median is checked. Each member draws the time and the peer of its repairs, and a repair is two
+// push/pulls, of which the first only reads. So five members that happen to choose one peer in one
+// second exceed the limit, in up to one run of a hundred.
 func TestEventsArriveWhileManyAreCutOff(t *testing.T) {
 	testkit.Heavy(t)
 	const runs = 3
@@ -165,7 +166,7 @@ func TestSuspicionRepeatsNoEventForARestartedMember(t *testing.T) {
 	}
 }
 
-// The restarted member is still listed, and is the only partner for the survivor's repairs.
+// The restarted member is still listed, and is the only peer for the survivor's repairs.
 func TestRepairGivesNoOldEventToAMemberThatHasNotJoined(t *testing.T) {
 	for range 5 {
 		run(t, func(c cluster) {

@@ -40,7 +40,8 @@ func (c *cluster) keepsEpoch() func() {
 	}
 }
 
-// The core's tests of these names have a stand-in for memberlist. These have the real verdicts.
+// The core's tests of these names have a stand-in for memberlist. These have its real failure
+// detection.
 
 func TestFailover(t *testing.T) {
 	testkit.Long(t)
@@ -78,7 +79,7 @@ func TestFailover(t *testing.T) {
 				for ; len(c.members) < *members; started++ {
 					c.start(fmt.Sprint("m", started))
 				}
-				time.Sleep(15*time.Second + rand.N(time.Second)) // memberlist limits its quick verdicts
+				time.Sleep(15*time.Second + rand.N(time.Second)) // memberlist limits its fast crash detection
 			}
 			slices.Sort(views)
 			c.Logf("%s: the view after %v (%v), a holder after %v at worst", f.name, views[*runs/2], slices.Max(views), slices.Max(holders))
@@ -96,7 +97,7 @@ func TestPartitions(t *testing.T) {
 	for run := range testkit.SampleUnlessRace(t, *runs, 1) {
 		inBubble(t, *members, func(c *cluster) {
 			c.boot(*members)
-			others := (*members - 5) * (1 + run%3) / 3 // up to all that have no seat
+			others := (*members - 5) * (1 + run%3) / 3 // up to all that are no voters
 			off := slices.Concat(c.pick(viewstatus.RoleCoordinator, 1), c.pick(viewstatus.RoleVoter, 1), c.pick(viewstatus.RoleMember, others))
 			var names []string
 			for _, m := range off {

@@ -26,7 +26,8 @@ import (
 // testKeys have the ids that docs/operations.md shows.
 var testKeys = []string{strings.Repeat("0a", 32), strings.Repeat("0b", 32)}
 
-// A cluster runs agents on an in-memory network in virtual time. The verbs reach the agent NAME at http://NAME.
+// A cluster runs agents on an in-memory network in virtual time. The subcommands reach the agent
+// NAME at http://NAME.
 type cluster struct {
 	*memberlisttest.Network
 	t          *testing.T

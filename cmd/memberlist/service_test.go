@@ -43,7 +43,7 @@ func TestSubcommandsReachAProcess(t *testing.T) {
 	}
 
 	t.Setenv("MEMBERLIST_AGENT", "a1")
-	until(patience, func() bool { // a member answers a1 only after it has heard from a1, and wires open within seconds
+	until(patience, func() bool { // a member answers a1 only after it has heard from a1, and idle connections open within seconds
 		out, _ := c.exec("info")
 		return strings.Contains(out, "3 of 3") && !strings.Contains(out, "no quick detection")
 	})

@@ -167,7 +167,7 @@ func TestEachKindOfLineIsRateLimited(t *testing.T) {
 			t.Errorf("%d lines at once", n)
 		}
 		if n := count(AckLate, 1); n != 1 {
-			t.Error("another kind of line is rationed too")
+			t.Error("another kind of line is rate-limited too")
 		}
 		time.Sleep(Interval)
 		if n := count(StreamOpened, 2); n != 1 {

@@ -127,7 +127,7 @@ func TestWhatCountsAsFresh(t *testing.T) {
 	want := func(what string, now Time, h *Header, want Result) {
 		t.Helper()
 		if got := s.Validate(now, h); got != want {
-			t.Errorf("%s: verdict %d, want %d", what, got, want)
+			t.Errorf("%s: result %d, want %d", what, got, want)
 		}
 	}
 	prove := func(now Time, h *Header) {
@@ -216,7 +216,7 @@ func TestWhatCountsAsFresh(t *testing.T) {
 	reset()
 	prove(at(100, 0), send(at(100, 2*keepTime)))
 	other = new(Sender).Next(at(later, 0), new(Key), false)
-	want("a newcomer, after a sender with a clock far ahead has gone", at(later, 0), &other, Fresh)
+	want("a new sender, after a sender with a clock far ahead has gone", at(later, 0), &other, Fresh)
 
 	for _, skew := range []int64{MaxAge + 1, -MaxAge - 1, 3 * 3600, -3 * 3600} {
 		reset()
@@ -286,7 +286,7 @@ func TestReplacedWindowRefusesEarlierPackets(t *testing.T) {
 	challenge := new(Sender).Next(now, new(Key), false)
 	s.Prove(now, &proof, &challenge)
 	if got := [...]Result{s.Validate(now, &before), s.Validate(now, &proof), s.Validate(now, &after)}; got != [...]Result{Replay, Replay, Fresh} {
-		t.Errorf("verdicts %v", got)
+		t.Errorf("results %v", got)
 	}
 }
 

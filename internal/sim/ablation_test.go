@@ -90,9 +90,9 @@ var experiments = []experiment{
 	{"ping again", "30 % loss among 32: false suspicions", 32, 2, nil, falseSuspicions(loss(0.3, time.Minute))},
 	{"quiet confirmations", "one of 64 falls silent: messages that a node sends in 15 s", 64, 10, nil, messagesAfterCrash},
 	{"stand-ins", "13 of 64 fall silent: runs that need more than 9.5 s until all know, %", 64, 200, nil, slowerThan(9.5, untilGone((*Cluster).crash, 13))},
-	{"unverified members", "15 members are invented among 30: KB of packets to their address in 2 min", 30, 1, nil, sentToForged},
+	{"unverified members", "15 members are forged among 30: KB of packets to their address in 2 min", 30, 1, nil, sentToForged},
 	{"idle connections", "13 of 64 are killed: all know after, s", 64, 4, nil, untilGone((*Cluster).kill, 13)},
-	{"neighbour checks", "one of 32 and all its neighbours on wires are killed: all know after, s", 32, 4, nil, untilNeighboursGone},
+	{"neighbour checks", "one of 32 and all the peers of its idle connections are killed: all know after, s", 32, 4, nil, untilNeighboursGone},
 	{"capped suspicion", "one of 500 falls silent: all know after, s", 500, 2, nil, untilGone((*Cluster).crash, 1)},
 	{"reminders", "60 % loss among 64: false reports of a death", 64, 20, noStreamPings, deathsOfTheHealthy(heavyLoss)},
 	{"forwarded failures", "30 of 90 fall silent: runs that need more than 12 s until all know, %", 90, 40, nil, slowerThan(12, untilGone((*Cluster).crash, 30))},
@@ -310,8 +310,8 @@ func messagesAfterCrash(c *Cluster) (count float64) {
 
 func sentToForged(c *Cluster) (kilobytes float64) {
 	c.OnStray = func(_ netip.AddrPort, size int) { kilobytes += float64(size) / 1000 }
-	c.Run(time.Minute) // a node that has just started counts all members as heard
-	c.invent(c.Nodes[sick], 15)
+	c.Run(time.Minute) // a node that has just started counts all members as verified
+	c.forgeMembers(c.Nodes[sick], 15)
 	c.Run(2 * time.Minute)
 	return kilobytes
 }

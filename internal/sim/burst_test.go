@@ -10,8 +10,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-// Accusations of a fifth of the members take several packets, and still travel at the pace of
-// the network.
+// Suspect messages about a fifth of the members take several packets, and still travel at the speed
+// of the network.
 func TestDetectManySuspicions(t *testing.T) {
 	testkit.Long(t)
 	for _, n := range []int{128, fewOrFull(256, 1000)} {
@@ -33,7 +33,7 @@ func TestDetectManySuspicions(t *testing.T) {
 			c.RunUntil(5*time.Second, time.Millisecond, func() bool { return missing <= 0 })
 			took = append(took, c.Net.Now()-start)
 		}
-		t.Logf("%d of %d accused: all know all after %v", n/5, n, took)
+		t.Logf("%d of %d suspected: all know all after %v", n/5, n, took)
 		if median := durationQuantile(took, 0.5); median > 200*time.Millisecond {
 			t.Errorf("%d members: the median is %v", n, median)
 		}

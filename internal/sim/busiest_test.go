@@ -56,7 +56,7 @@ func (c *Cluster) stopFor(n *Node, d time.Duration) {
 	c.Net.Resume(n.i)
 }
 
-// makeSeed lets all other nodes believe that they have joined through seed.
+// makeSeed lets all other nodes assume that they have joined through seed.
 func (c *Cluster) makeSeed(seed *Node, given swim.Seed) {
 	for _, n := range c.Nodes {
 		if n != seed {

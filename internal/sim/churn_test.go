@@ -27,7 +27,7 @@ type steadyChurn struct {
 // churnResult describes the changes after steadyChurn.settle.
 type churnResult struct {
 	half, most, all time.Duration // until half, 99 % and all of the members know a change; medians
-	changes, missed int           // missed changes have not reached all members a second after the load
+	changes, missed int           // missed changes have not reached all members a second after the churn
 	bytes, packets  float64       // per node and second, without streams
 }
 
@@ -129,8 +129,8 @@ func TestHundredChangesASecond(t *testing.T) {
 	}
 }
 
-// Up to 200 members, the rules for load cost few packets and no time. The pacer alone needs these times, with
-// 17.5 packets and 23 KB a second.
+// Up to 200 members, the rules for high churn cost few packets and no time. The pacer alone needs
+// these times, with 17.5 packets and 23 KB a second.
 func TestHighChurnAddsNoPackets(t *testing.T) {
 	testkit.Long(t)
 	for _, tt := range []struct {
@@ -214,7 +214,8 @@ func (c *Cluster) missedUpdates() (missed int) {
 	return missed
 }
 
-// All rules of the simulator hold while members crash and leave under more load than gossip can carry.
+// All rules of the simulator hold while members crash and leave under more churn than gossip can
+// carry.
 func TestFaultsInHighChurn(t *testing.T) {
 	testkit.Long(t)
 	t.Run("sent", func(t *testing.T) { testFaultsInHighChurn(t, 100) })

@@ -46,9 +46,9 @@ func TestSimJoin(t *testing.T) {
 	}
 }
 
-// TestSimSpeed measures the simulator. 128 nodes for two minutes may take one second, and
-// with -sim.speed 1,000 nodes for ten minutes may take one minute. Processor time counts,
-// because the machine may be busy. The race detector may take ten times as long.
+// TestSimSpeed measures the simulator. 128 nodes for two minutes may take one second, and with
+// -sim.speed 1,000 nodes for ten minutes may take one minute. CPU time counts, because the machine
+// may be busy. The race detector may take ten times as long.
 func TestSimSpeed(t *testing.T) {
 	type size struct {
 		nodes       int
@@ -74,7 +74,7 @@ func TestSimSpeed(t *testing.T) {
 		for _, n := range c.messages {
 			messages += n
 		}
-		t.Logf("%d nodes for %v: %.2f s of processor time, %.2f s by the clock; %d events (%.0f/s), %d messages (%.0f/s)",
+		t.Logf("%d nodes for %v: %.2f s of CPU time, %.2f s by the clock; %d events (%.0f/s), %d messages (%.0f/s)",
 			tt.nodes, tt.lasts, cpu.Seconds(), took.Seconds(), events, float64(events)/cpu.Seconds(), messages, float64(messages)/cpu.Seconds())
 		if d := c.Disagreement(); d != "" {
 			t.Errorf("the members disagree at the end: %s", d)
@@ -83,7 +83,7 @@ func TestSimSpeed(t *testing.T) {
 			continue // other load doubles the CPU time, and on Windows that is the wall time
 		}
 		if limit := tt.must; cpu > limit && !testkit.RaceEnabled || cpu > 10*limit {
-			t.Errorf("%d nodes for %v took %v of processor time, want %v at most", tt.nodes, tt.lasts, cpu, limit)
+			t.Errorf("%d nodes for %v took %v of CPU time, want %v at most", tt.nodes, tt.lasts, cpu, limit)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-// During a partition, a liar gives its own side one cluster id after the other, until that
-// side has forgotten the id that the other side knows.
+// During a partition, a malicious member gives its own side one cluster id after the other, until
+// that side has forgotten the id that the other side knows.
 func TestPartitionHealsInSpiteOfForgedClusterIDs(t *testing.T) {
 	testkit.Long(t)
 	for seed := range uint64(20) {
@@ -38,7 +38,7 @@ func TestPartitionHealsInSpiteOfForgedClusterIDs(t *testing.T) {
 	}
 }
 
-// A non-member gives a member of a small cluster one invented id after the other. The members must
+// A non-member gives a member of a small cluster one forged id after the other. The members must
 // still exchange tables, and find each other after a partition.
 func TestForgedClusterIDsSeparateNobody(t *testing.T) {
 	for _, known := range []bool{false, true} { // the non-member has read the id of the cluster

@@ -33,12 +33,13 @@ func TestCrashLoopCountsAsOneMember(t *testing.T) {
 	}
 }
 
-// Each new process refutes the accusation. The witnesses must not doubt themselves, because the old process did crash.
+// Each new process refutes the suspect message. The witnesses must not become doubtful, because the
+// old process did crash.
 func TestCrashLoopMakesNobodyDoubtful(t *testing.T) {
 	c := warmCluster(5, 0, LocalLink, func(p *swim.Params) { p.RestartTolerance = 3 * time.Second })
 	c.OnTrace = func(n *Node, e swim.TraceEvent) {
 		if e.Kind == swim.TraceDoubtful {
-			t.Errorf("%s doubts its judgement", n)
+			t.Errorf("%s is doubtful", n)
 		}
 	}
 	c.crashLoop(c.Nodes[1], 20)
@@ -74,7 +75,7 @@ func TestRepairedMemberIsShownAfterFlapHold(t *testing.T) {
 }
 
 // Two neighbours are frozen while a member is killed and replaced. They wake up during a pause of
-// the new process, and read its refutation before they see that their wires have ended.
+// the new process, and read its refutation before they see that their idle connections have ended.
 func TestOldIdleConnsCauseNoDeathOfASuccessor(t *testing.T) {
 	for seed := range uint64(20) {
 		c := warmCluster(5, seed, LocalLink, nil)

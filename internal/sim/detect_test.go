@@ -60,8 +60,7 @@ func warmCluster(n int, seed uint64, link simnet.Link, change func(*swim.Params)
 	return c
 }
 
-// knowGone returns how many of the running nodes believe that n is gone. Nodes in gone do
-// not count.
+// knowGone returns how many of the running nodes assume that n is gone. Nodes in gone do not count.
 func (c *Cluster) knowGone(gone map[*Node]bool, n *Node) (know, of int) {
 	for _, other := range c.Nodes {
 		if !other.up || gone[other] {
@@ -282,9 +281,9 @@ func TestConfirmedNewcomersAreSeenWithinSeconds(t *testing.T) {
 			link.Loss = loss
 			took = append(took, massJoin(Options{Nodes: 128, Seed: uint64(seed), Link: link, Params: func(p *swim.Params) { p.ConfirmNewcomers = true }}))
 		}
-		t.Logf("join storm of 128 with ConfirmNewcomers, loss of %.0f %%: all see all after %v p50, %v max", 100*loss, durationQuantile(took, 0.5), durationQuantile(took, 1))
+		t.Logf("mass join of 128 with ConfirmNewcomers, loss of %.0f %%: all see all after %v p50, %v max", 100*loss, durationQuantile(took, 0.5), durationQuantile(took, 1))
 		if most := durationQuantile(took, 1); most > 10*time.Second {
-			t.Errorf("loss of %.0f %%: newcomers are hidden for %v", 100*loss, most)
+			t.Errorf("loss of %.0f %%: new members are hidden for %v", 100*loss, most)
 		}
 	}
 }
@@ -299,9 +298,9 @@ func TestDetectMassJoin(t *testing.T) {
 		for seed := range runsOf(2, 20) {
 			took = append(took, massJoin(Options{Nodes: n, Seed: uint64(seed), Link: fixedLink}))
 		}
-		t.Logf("join storm of %d: all know all after %v p50, %v max", n, durationQuantile(took, 0.5), durationQuantile(took, 1))
+		t.Logf("mass join of %d: all know all after %v p50, %v max", n, durationQuantile(took, 0.5), durationQuantile(took, 1))
 		if durationQuantile(took, 0.5) > target {
-			t.Errorf("join storm of %d: %v, target %v", n, durationQuantile(took, 0.5), target)
+			t.Errorf("mass join of %d: %v, target %v", n, durationQuantile(took, 0.5), target)
 		}
 	}
 }
@@ -333,7 +332,7 @@ func TestDetectFrozen(t *testing.T) {
 			})
 			back = max(back, c.Net.Now()-start)
 		}
-		t.Logf("one of 32 frozen for %v: %d leave events about it, it buried %d, back everywhere after %v at most", frozen, deaths, declaredDead, back)
+		t.Logf("one of 32 frozen for %v: %d leave events about it, it declared %d dead, back everywhere after %v at most", frozen, deaths, declaredDead, back)
 		if declaredDead > 0 {
 			t.Errorf("frozen for %v: it declared %d dead on waking", frozen, declaredDead)
 		}
@@ -389,7 +388,7 @@ func TestDetectOneWayFaults(t *testing.T) {
 		healthy, sick := 0, 0
 		n := 100
 		if what == "one-way flip-flop" {
-			n = 64 // calling out and a suspicion together last only a little longer than the 20 s
+			n = 64 // preemptive refutation and a suspicion together last only a little longer than the 20 s
 		}
 		for seed := range runsOf(1, 5) {
 			c := warmCluster(n, uint64(seed), fixedLink, nil)
@@ -510,7 +509,8 @@ func TestDetectCutOff(t *testing.T) {
 }
 
 // TestDetectIsolatedForEver has a member that can send but receives nothing any more. The member
-// refutes accusations that it cannot hear, but only for some time. Then the others declare it dead.
+// refutes suspect messages that it cannot hear, but only for some time. Then the others declare it
+// dead.
 func TestDetectIsolatedForEver(t *testing.T) {
 	const n = 32
 	for seed := range runsOf(2, 20) {
@@ -525,7 +525,7 @@ func TestDetectIsolatedForEver(t *testing.T) {
 			know, of := c.knowGone(map[*Node]bool{c.Nodes[7]: true}, c.Nodes[7])
 			return know == of
 		})
-		t.Logf("a deaf member, %d members: known to all after %v", n, c.Net.Now()-start)
+		t.Logf("an isolated member, %d members: known to all after %v", n, c.Net.Now()-start)
 		if !known {
 			t.Errorf("seed %d: a member that hears nobody is still one after %v", seed, c.Net.Now()-start)
 		}

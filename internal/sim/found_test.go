@@ -12,9 +12,9 @@ import (
 // The random search has found these bugs. A small test shows each of them better than the whole case, which is in
 // testdata.
 
-// One accuser misses every copy of the refutation, and no stream can bring it later. If
-// the accused did not repeat its refutation, the accuser would declare it dead, although
-// all others know that it is alive.
+// One accuser misses every copy of the refutation, and no stream can bring it later. If the suspect
+// did not repeat its refutation, the accuser would declare it dead, although all others know that
+// it is alive.
 func TestMissedRefutationIsRepeated(t *testing.T) {
 	deaths := func(off ...string) (n int) {
 		for seed := range uint64(5) {
@@ -58,30 +58,31 @@ func TestMissedRefutationIsRepeated(t *testing.T) {
 	}
 }
 
-// A ping to a suspect carries the accusation, so the ack brings the refutation without any gossip.
+// A ping to a suspect carries the suspect message, so the ack brings the refutation without any
+// gossip.
 func TestAckBringsTheRefutation(t *testing.T) {
 	for seed := range uint64(5) {
 		c := New(Options{Nodes: 8, Seed: seed, Link: LocalLink, Warm: true, Check: true, Params: func(p *swim.Params) {
 			p.GossipNodes, p.PushPullInterval = 0, 0
-			// With these settings a node pings at once any member that others accuse.
+			// With these settings a node pings at once any member that others suspect.
 			p.PauseTolerance, p.SuspicionMult = time.Minute, 8
 		}})
 		c.Run(time.Second)
 		accuser, suspect := c.Nodes[0], c.Nodes[1]
 		c.accuse(accuser, suspect, 1, "n2", false)
 		if got := accuser.Core.Member(suspect.Name).State; got != swim.Suspect {
-			t.Fatalf("seed %d: the accused is %s", seed, got)
+			t.Fatalf("seed %d: the suspect is %s", seed, got)
 		}
 		c.Run(2 * (LocalLink.Latency.Min + LocalLink.Latency.Spread))
 		c.must(t)
 		if m := accuser.Core.Member(suspect.Name); m.State != swim.Alive || m.Incarnation != 257 { // a new process skips 255
-			t.Errorf("seed %d: after a round trip the accused is %s at incarnation %d", seed, m.State, m.Incarnation)
+			t.Errorf("seed %d: after a round trip the suspect is %s at incarnation %d", seed, m.State, m.Incarnation)
 		}
 	}
 }
 
-// A node that hears old accusations again and again gossips one refutation per
-// ProbeInterval, and sends it to the accuser once. The other members gossip nothing.
+// A node that hears old suspect messages again and again gossips one refutation per ProbeInterval,
+// and sends it to the accuser once. The other members gossip nothing.
 func TestRefutationsAreRepeatedSparingly(t *testing.T) {
 	c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.Run(time.Second)
@@ -98,7 +99,7 @@ func TestRefutationsAreRepeatedSparingly(t *testing.T) {
 	c.must(t)
 	sent, limit := c.messages[wire.TypeAlive]-before, transmit.Limit(n.Params.RetransmitMult, 8)
 	if most := int(lasts/n.Params.ProbeInterval) * (limit + 1); sent > most || sent == 0 {
-		t.Errorf("2,000 old accusations make the accused send its refutation %d times, limit %d", sent, most)
+		t.Errorf("2,000 old suspect messages make the suspect send its refutation %d times, limit %d", sent, most)
 	}
 }
 
@@ -120,7 +121,8 @@ func (c *Cluster) claimName(n, from, owner *Node, incarnation uint32) {
 	c.perform(n)
 }
 
-// A node passes a verdict on once, even if more copies arrive after the accused has answered the last look.
+// A node passes a dead message on once, even if more copies arrive after the suspect has answered
+// the final probe.
 func TestDeadMsgIsPassedOnOnce(t *testing.T) {
 	c := settledCluster()
 	n, suspect := c.Nodes[0], c.Nodes[1]
@@ -133,16 +135,16 @@ func TestDeadMsgIsPassedOnOnce(t *testing.T) {
 	spared := false
 	c.OnTrace = func(at *Node, e swim.TraceEvent) { spared = spared || at == n && e.Kind == swim.TraceSpared }
 	if !c.RunUntil(n.Params.ProbeTimeout, time.Millisecond, func() bool { return spared }) {
-		t.Fatal("the accused has not answered the last look over a stream")
+		t.Fatal("the suspect has not answered the final probe over a stream")
 	}
-	c.Run(n.Params.ProbeTimeout) // a node ignores all verdicts for an ack timeout after a look
+	c.Run(n.Params.ProbeTimeout) // a final probe blocks dead messages for an ack timeout
 	if got := n.Core.Member(suspect.Name).State; got != swim.Suspect {
-		t.Fatalf("the accused is %s", got)
+		t.Fatalf("the suspect is %s", got)
 	}
 	c.accuse(n, suspect, incarnation, "n2", true)
 	c.must(t)
 	if again, _ := n.Core.Member(suspect.Name).Update(); again > first {
-		t.Error("a copy of the verdict is queued as new")
+		t.Error("a copy of the dead message is queued as new")
 	}
 }
 
@@ -175,9 +177,9 @@ func TestNameMayMoveDuringAFault(t *testing.T) {
 	}
 }
 
-// repeatWithLastCopy lets n send a refutation in acks. The packet that draws the last copy also has the old
-// accusation, so n queues the same refutation again. The caller ends that step with perform. With mute, the
-// copies before the last one do not leave the host.
+// repeatWithLastCopy lets n send a refutation in acks. The packet that draws the last copy also has
+// the old suspect message, so n queues the same refutation again. The caller ends that step with
+// perform. With mute, the copies before the last one do not leave the host.
 func (c *Cluster) repeatWithLastCopy(t *testing.T, n *Node, mute bool) {
 	t.Helper()
 	from, old := c.Nodes[n.i+1], n.Core.Incarnation()
@@ -196,7 +198,7 @@ func (c *Cluster) repeatWithLastCopy(t *testing.T, n *Node, mute bool) {
 	left := n.Core.Queued()
 	c.handle(n, from.addr(), wire.Suspect{Incarnation: old, Node: []byte(n.Name), From: []byte(from.Name)}.Append(nil))
 	if left != 0 || n.Core.Queued() != 1 {
-		t.Fatalf("%d messages are queued after the last copy and %d after the accusation, want 0 and 1", left, n.Core.Queued())
+		t.Fatalf("%d messages are queued after the last copy and %d after the suspect message, want 0 and 1", left, n.Core.Queued())
 	}
 }
 

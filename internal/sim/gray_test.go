@@ -290,7 +290,7 @@ func TestHiddenMemberRestarts(t *testing.T) {
 	}
 }
 
-// Its own probes would take the newcomer a minute.
+// Its own probes would take the new member a minute.
 func TestNewMemberLearnsOfAHiddenMember(t *testing.T) {
 	testkit.Slow(t)
 	r := newGrayRun(64, 1, 1, nil)

@@ -46,7 +46,7 @@ func (c *Cluster) randomNodes(n int) (nodes []*Node) {
 	return nodes
 }
 
-// runWithResets lets time pass while a tenth of all wires is reset each second.
+// runWithResets lets time pass while a tenth of all idle connections is reset each second.
 func (c *Cluster) runWithResets(d time.Duration) {
 	for range d / time.Second {
 		c.resetAllIdleConns(0.1)
@@ -108,7 +108,7 @@ func TestDetectByCause(t *testing.T) {
 	}
 }
 
-// withNeighbours returns n and the nodes at the other ends of its wires.
+// withNeighbours returns n and the nodes at the other ends of its idle connections.
 func withNeighbours(n *Node) []*Node {
 	nodes := []*Node{n}
 	for _, w := range n.idleConns {
@@ -117,7 +117,7 @@ func withNeighbours(n *Node) []*Node {
 	return nodes
 }
 
-// A member is killed together with all its neighbours, so no survivor had a wire to it.
+// A member is killed together with all its neighbours, so no survivor had an idle connection to it.
 func TestLookingAroundFindsAMemberWithoutNeighbours(t *testing.T) {
 	took := func(off ...string) time.Duration {
 		c := warmCluster(32, 0, fixedLink, switchOff(off...))
@@ -146,7 +146,7 @@ func TestNineNeighboursCrashTogether(t *testing.T) {
 	}
 }
 
-// The rules for a mass crash must not shorten the time that a living member has to answer.
+// The rules for a mass crash must not shorten the time that a running member has to answer.
 func TestForgedDeadMsgAfterManyCrashesRemovesNobody(t *testing.T) {
 	for _, after := range []time.Duration{130 * time.Millisecond, 5 * time.Second} {
 		c := warmCluster(64, 0, LocalLink, nil)
@@ -165,7 +165,8 @@ func TestForgedDeadMsgAfterManyCrashesRemovesNobody(t *testing.T) {
 	}
 }
 
-// After a false accusation gossip sends fewer packets for a while. That must not delay the update about a crash.
+// After a false suspicion gossip sends fewer packets for a while. That must not delay the update
+// about a crash.
 func TestCrashAfterARefutationIsKnownAsSoon(t *testing.T) {
 	testkit.Long(t)
 	for seed := range uint64(10) {
@@ -207,14 +208,14 @@ func TestRunningMembersAreNotDeclaredDead(t *testing.T) {
 		}
 	}
 	for name, fault := range map[string]func(*Cluster){
-		"frozen":                     faults("0s pause n1 for=3.5s stopped"),
-		"full accept queue":          faults("0s backlog n1 for=20s\n1s reset n1 share=1"),
-		"rejected":                   faults("0s reject n1 for=3s"),
-		"rejected, some wires reset": faults("0s reject n1 share=0.3 for=3s"),
-		"rejected, all wires reset":  faults("0s reject n1 share=1 for=3s"),
-		"rejected, reset in turn":    faults("0s reject n1 share=0.3 for=3s\n30ms reset n1 share=0.3\n90ms reset n1 share=0.5\n1.5s reset n1 share=1"),
-		"shut down and started":      faults("0s shutdown n1 for=2s"),
-		"killed and started at once": faults("0s kill n1 for=50ms"),
+		"frozen":                                faults("0s pause n1 for=3.5s stopped"),
+		"full accept queue":                     faults("0s backlog n1 for=20s\n1s reset n1 share=1"),
+		"rejected":                              faults("0s reject n1 for=3s"),
+		"rejected, some idle connections reset": faults("0s reject n1 share=0.3 for=3s"),
+		"rejected, all idle connections reset":  faults("0s reject n1 share=1 for=3s"),
+		"rejected, reset in turn":               faults("0s reject n1 share=0.3 for=3s\n30ms reset n1 share=0.3\n90ms reset n1 share=0.5\n1.5s reset n1 share=1"),
+		"shut down and started":                 faults("0s shutdown n1 for=2s"),
+		"killed and started at once":            faults("0s kill n1 for=50ms"),
 		"forged witnesses": func(c *Cluster) {
 			faults("0s reject n1 for=3s")(c)
 			for _, n := range c.Nodes[2:] {
@@ -395,8 +396,9 @@ func TestRestartToleranceHoldsToItsEnd(t *testing.T) {
 	}
 }
 
-// The first member of a cluster often calls no Join. Without wires, the others would still list it when its
-// supervisor has started it again. So they must take it back if it restarts soon.
+// The first member of a cluster often calls no Join. Without idle connections, the others would
+// still list it when its supervisor has started it again. So they must take it back if it restarts
+// soon.
 func TestSuccessorWithoutJoinIsTakenBack(t *testing.T) {
 	for down, taken := range map[time.Duration]bool{time.Second: true, 4 * time.Second: true, 20 * time.Second: false} {
 		for _, n := range []int{2, 3, 16} {
@@ -412,7 +414,8 @@ func TestSuccessorWithoutJoinIsTakenBack(t *testing.T) {
 	}
 }
 
-// A member that has sent a close notification on its wires gets the time of an ordinary suspicion, also when its neighbour crashes meanwhile.
+// A member that has sent a close notification on its idle connections gets the time of an ordinary
+// suspicion, also when its neighbour crashes meanwhile.
 func TestCrashDoesNotRemoveANeighbourThatRestarts(t *testing.T) {
 	for _, n := range []int{4, 5, 6, 7, 16} {
 		for killed := 1; killed < n; killed++ {
@@ -428,7 +431,8 @@ func TestCrashDoesNotRemoveANeighbourThatRestarts(t *testing.T) {
 	}
 }
 
-// The witnesses of two crashes look around, and both find a member whose wires have not broken.
+// The witnesses of two crashes check their new neighbours, and both find a member whose idle
+// connections have not broken.
 func TestTwoCrashesRemoveNoBystander(t *testing.T) {
 	freeze := func(c *Cluster, n *Node) { c.Net.Pause(n.i, true) }
 	for how, stop := range map[string]func(*Cluster, *Node){"frozen": freeze, "shut down": (*Cluster).shutDown} {
@@ -446,8 +450,9 @@ func TestTwoCrashesRemoveNoBystander(t *testing.T) {
 	}
 }
 
-// A firewall rejects three members, and resets half of their wires. A member that has lost only one wire can still
-// get two witnesses, because a node that looks around may become the second witness.
+// A firewall rejects three members, and resets half of their idle connections. A member that has
+// lost only one idle connection can still get two witnesses, because a node that checks a new
+// neighbour may become the second witness.
 func TestOneResetIdleConnCausesNoFalseDeath(t *testing.T) {
 	for seed := range uint64(runsOf(20, 300)) {
 		c := warmCluster(8, seed, LocalLink, nil)
@@ -462,7 +467,8 @@ func TestOneResetIdleConnCausesNoFalseDeath(t *testing.T) {
 	}
 }
 
-// A member that a firewall cuts off calls out. That is a sign of life, even if it brings new metadata too.
+// A member that a firewall cuts off refutes preemptively. That is a sign of life, even if it brings
+// new metadata too.
 func TestPreemptiveRefutationWithAnUpdateCausesNoFalseDeath(t *testing.T) {
 	for after := time.Duration(0); after < 100*time.Millisecond; after += 4 * time.Millisecond {
 		c := warmCluster(8, uint64(after), fixedLink, nil)
@@ -493,22 +499,24 @@ func TestManyCrashesTakeTheOrdinaryTime(t *testing.T) {
 	}
 }
 
-// An idle cluster has four wires at each member, keeps them, and sends the same packets as without wires.
+// An idle cluster has four idle connections at each member, keeps them, and sends the same packets
+// as without idle connections.
 func TestIdleConnsCostNoPacket(t *testing.T) {
 	with, without := warmCluster(16, 0, fixedLink, nil), warmCluster(16, 0, fixedLink, switchOff("idle connections"))
 	before := slices.Clone(with.Nodes[0].idleConns)
 	with.Run(10 * time.Minute)
 	without.Run(10 * time.Minute)
 	if with.messages != without.messages {
-		t.Errorf("messages by type: %v with wires, %v without", with.messages[:14], without.messages[:14])
+		t.Errorf("messages by type: %v with idle connections, %v without", with.messages[:14], without.messages[:14])
 	}
 	if after := with.Nodes[0].idleConns; len(after) != 4 || !slices.Equal(before, after) {
-		t.Errorf("%d wires at first, and %d others later", len(before), len(after))
+		t.Errorf("%d idle connections at first, and %d others later", len(before), len(after))
 	}
 }
 
-// A device on the path closes only the neighbours' ends of the wires, and rejects everything for 0.3 s.
-// The member notices nothing, and the neighbours see exactly what a crash looks like.
+// A device on the path closes only the neighbours' ends of the idle connections, and rejects
+// everything for 0.3 s. The member notices nothing, and the neighbours see exactly what a crash
+// looks like.
 func TestImitatedCrashIsShortAndRestartToleranceHidesIt(t *testing.T) {
 	for _, tolerance := range []time.Duration{0, time.Second} {
 		for seed := range uint64(20) {
@@ -526,7 +534,7 @@ func TestImitatedCrashIsShortAndRestartToleranceHidesIt(t *testing.T) {
 	}
 }
 
-// The limit on call-outs is for one round of probes, not for the life of a member.
+// The limit on preemptive refutations is for one round of probes, not for the life of a member.
 func TestMemberRefutesPreemptivelyAtEachOutage(t *testing.T) {
 	c := warmCluster(8, 0, fixedLink, nil)
 	left := c.countLeaves()

@@ -21,7 +21,7 @@ func (c *Cluster) forgeAlive(n, other *Node, incarnation uint32) {
 	c.perform(n)
 }
 
-// A newcomer that was accused before it was heard gets a last look like any other member.
+// A new member that was suspected before it was verified gets a final probe like any other member.
 func TestNewMemberThatHasPingedGetsAFinalProbe(t *testing.T) {
 	c := warmCluster(8, 1, LocalLink, nil)
 	n, newMember := c.Nodes[1], c.Nodes[3]
@@ -57,7 +57,8 @@ func TestDeadMsgWithoutSuspicionRemovesNoDistantMember(t *testing.T) {
 	}
 }
 
-// A member goes silent, waits until the others look for it, and answers with invented members.
+// A member goes silent, waits until the others try to reconnect to it, and answers with forged
+// members.
 func TestLostMemberCannotFillTheTable(t *testing.T) {
 	c := warmCluster(3, 1, LocalLink, nil)
 	c.Net.Partition(1, 0)
@@ -99,8 +100,9 @@ func TestMemberAtTheLimitSurvivesAPause(t *testing.T) {
 	c.Run(2 * time.Minute)
 }
 
-// A push/pull uses up the questions that a node may ask. So the members that it accuses do not learn that they are
-// suspect at this node. A forged leave message for each of them comes just before the node would remind them.
+// A push/pull uses up the questions that a node may ask. So the members that it suspects do not
+// learn that they are suspect at this node. A forged leave message for each of them comes just
+// before the node would remind them.
 func TestLeaveMessageBeforeAReminderRemovesNobody(t *testing.T) {
 	c := New(Options{Nodes: 32, Seed: 1, Link: LocalLink, Warm: true})
 	c.failOnLeave(t)
@@ -122,8 +124,8 @@ func TestLeaveMessageBeforeAReminderRemovesNobody(t *testing.T) {
 	c.Run(5 * time.Second)
 }
 
-// A push/pull accuses a newcomer when the node may ask no more unheard members. The newcomer would
-// never learn of that suspicion.
+// A push/pull suspects a new member when the node may ask no more unverified members. The new
+// member would never learn of that suspicion.
 func TestHearsayRemovesNoNewMemberUntold(t *testing.T) {
 	c := warmCluster(8, 1, LocalLink, func(p *swim.Params) {
 		p.ProbeInterval, p.PushPullInterval, p.GossipInterval = 0, 0, 0 // in a large cluster two members rarely meet
@@ -144,8 +146,8 @@ func TestHearsayRemovesNoNewMemberUntold(t *testing.T) {
 	c.Run(time.Minute)
 }
 
-// invent lets n0 tell n of members that do not exist.
-func (c *Cluster) invent(n *Node, members int) {
+// forgeMembers lets n0 tell n of members that do not exist.
+func (c *Cluster) forgeMembers(n *Node, members int) {
 	for i := range members {
 		a := wire.Alive{Incarnation: 1, Node: fmt.Append(nil, "invented-", i), Addr: []byte{203, 0, 113, 7}, Port: 53, Vsn: []byte{1, 5, 2, 0, 0, 0}}
 		c.handle(n, c.Nodes[0].addr(), a.Append(nil))
@@ -158,7 +160,7 @@ func TestForgedMembersSlowNoWatch(t *testing.T) {
 	c.Run(10 * time.Second)
 	n, watched, down := c.Nodes[1], c.Nodes[2], false
 	c.watch(n, watched)
-	c.invent(n, 2000)
+	c.forgeMembers(n, 2000)
 	c.Run(3 * time.Second)
 	c.OnWatch = func(swim.WatchChange) { down = true }
 	c.crash(watched)
@@ -188,7 +190,7 @@ func TestMemberAtTheLimitReturnsAtOnce(t *testing.T) {
 }
 
 func TestMemberAtTheLimitSurvivesForgedUpdates(t *testing.T) {
-	for _, from := range []string{"n0", "n2"} { // verdicts, leave messages
+	for _, from := range []string{"n0", "n2"} { // dead messages, leave messages
 		c := warmCluster(8, 1, LocalLink, nil)
 		c.failOnLeave(t)
 		n, victim := c.Nodes[1], c.Nodes[2]
@@ -201,10 +203,11 @@ func TestMemberAtTheLimitSurvivesForgedUpdates(t *testing.T) {
 	}
 }
 
-// Invented members fill the gossip of n1, so the newcomer n3 does not hear that it is accused. The test
-// cuts the links from n1 to n0 and n2, because the short accusation would still fit into their packets.
+// Forged members fill the gossip of n1, so the new member n3 does not hear that it is suspected.
+// The test cuts the links from n1 to n0 and n2, because the short suspect message would still fit
+// into their packets.
 func TestFloodOfGossipRemovesNoNewMember(t *testing.T) {
-	for _, from := range []string{"n0", "n3"} { // a verdict, a leave message
+	for _, from := range []string{"n0", "n3"} { // a dead message, a leave message
 		c := warmCluster(4, 1, LocalLink, func(p *swim.Params) {
 			p.ProbeInterval, p.PushPullInterval = 0, 0 // in a large cluster two members rarely meet
 		})
@@ -219,7 +222,7 @@ func TestFloodOfGossipRemovesNoNewMember(t *testing.T) {
 		c.failOnLeave(t)
 		c.Net.Cut(n.i, 0)
 		c.Net.Cut(n.i, 2)
-		c.invent(n, 4000)
+		c.forgeMembers(n, 4000)
 		c.accuse(n, newMember, 1, from, true)
 		c.Run(20 * time.Second)
 	}
@@ -227,7 +230,7 @@ func TestFloodOfGossipRemovesNoNewMember(t *testing.T) {
 
 func TestOneMemberMakesNobodyDoubtful(t *testing.T) {
 	for name, attack := range map[string]func(c *Cluster){
-		"accusations in the names of others": func(c *Cluster) {
+		"suspect messages in the names of others": func(c *Cluster) {
 			for _, n := range c.Nodes[1:5] {
 				for _, suspect := range c.Nodes[5:] {
 					c.accuse(n, suspect, suspect.Core.Incarnation(), n.Name, false)
@@ -248,7 +251,7 @@ func TestOneMemberMakesNobodyDoubtful(t *testing.T) {
 		attack(c)
 		c.OnTrace = func(n *Node, e swim.TraceEvent) {
 			if e.Kind == swim.TraceDoubtful || e.Kind == swim.TraceWithheld {
-				t.Errorf("%s: %s doubts its judgement", name, n)
+				t.Errorf("%s: %s is doubtful", name, n)
 			}
 		}
 		c.untilAllKnow(t, (*Cluster).crash, c.Nodes[5:])
@@ -281,6 +284,6 @@ func TestWitnessBehindTheDeadMsgEndsItsWait(t *testing.T) {
 	c.perform(n)
 	c.Run(time.Second)
 	if !n.Core.Member(victim.Name).Gone() {
-		t.Error("the verdict still waits")
+		t.Error("the dead message still waits")
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// R67 (ml#370, al8n#200): a forged leave message does not last. The member pings others, learns
-// in their answers that it is believed to have left, and refutes.
+// R67 (ml#370, al8n#200): a forged leave message does not last. The member pings others, learns in
+// their answers that it is listed as left, and refutes.
 func TestForgedLeaveMessageIsRefuted(t *testing.T) {
 	c := New(Options{Nodes: 5, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.Run(2 * time.Second)
@@ -191,7 +191,7 @@ func TestJoiningNodesRemoveALeaverBeforeItsProcessEnds(t *testing.T) {
 	}
 }
 
-// A leaving node tells the members that it learns of, but these may be invented.
+// A leaving node tells the members that it learns of, but these may be forged.
 func TestLeaverTellsALimitedNumberOfForgedMembers(t *testing.T) {
 	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true})
 	c.Run(15 * time.Second)
@@ -204,7 +204,7 @@ func TestLeaverTellsALimitedNumberOfForgedMembers(t *testing.T) {
 		c.perform(leaver)
 	}
 	if packets == 0 || packets > 128 {
-		t.Errorf("%d packets went to the invented members, want 1 to 128", packets)
+		t.Errorf("%d packets went to the forged members, want 1 to 128", packets)
 	}
 }
 

@@ -98,7 +98,7 @@ const blockedThreads = 4
 // settled is how long a cluster runs before an experiment (section V-A).
 const settled = 15 * time.Second
 
-// interval runs one cell of the grid. In each round a fifth of all wires is reset too.
+// interval runs one cell of the grid. In each round a fifth of all idle connections is reset too.
 func (v variant) interval(nodes, anomalous int, d, i, lasts time.Duration, seed uint64) (f tally, err error) {
 	c := New(Options{Nodes: nodes, Seed: seed, Link: LocalLink, Warm: true, Params: v.configure})
 	c.Net.SetBuffers(4096, blockedThreads)
@@ -177,7 +177,7 @@ type outcome struct {
 	first, full []float64
 }
 
-// run runs the experiments of one variant, on all processors.
+// run runs the experiments of one variant, on all CPUs.
 func (g grid) run(t *testing.T, v variant) outcome {
 	out := outcome{variant: v, byC: map[int]int{}}
 	var mu sync.Mutex
@@ -295,7 +295,8 @@ func TestLifeguardExperiments(t *testing.T) {
 	}
 }
 
-// resetAllIdleConns resets about this share of all wires. Each wire has two nodes.
+// resetAllIdleConns resets about this share of all idle connections. Each idle connection has two
+// nodes.
 func (c *Cluster) resetAllIdleConns(share float64) {
 	for _, n := range c.Nodes {
 		c.resetIdleConns(n, share/2)

@@ -15,7 +15,7 @@ import (
 
 // The figures for 100,000 members come from cores that borrow their lists. These tests compare them with ordinary cores.
 
-// Cores that borrow the lists of one crowd behave exactly like cores that have one crowd each.
+// Cores that borrow the lists of one SharedMembers behave exactly like cores that have one each.
 func TestBorrowedListsChangeNothing(t *testing.T) {
 	testkit.Long(t)
 	const members, newMembers = 300, 3

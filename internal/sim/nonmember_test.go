@@ -11,8 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// X32: a non-member that invents members at somebody else's address cannot make a cluster flood
-// that address. The 28 bytes of UDP and IP headers count for both sides. Nothing is compressed.
+// X32: a non-member that forges members at somebody else's address cannot make a cluster flood that
+// address. The 28 bytes of UDP and IP headers count for both sides. Nothing is compressed.
 func TestForgedMembersFloodNobody(t *testing.T) {
 	testkit.Long(t)
 	const headers = 28
@@ -69,15 +69,15 @@ func TestForgedMembersFloodNobody(t *testing.T) {
 			c.perform(c.Nodes[0])
 		}
 		c.Run(2 * time.Minute)
-		t.Logf("%d nodes, %d invented members %s: %d bytes sent, %d received in %d packets, %d streams: %.1f times", tt.nodes, tt.forged, tt.how, sent, received, packets, streams, float64(received)/float64(sent))
+		t.Logf("%d nodes, %d forged members %s: %d bytes sent, %d received in %d packets, %d streams: %.1f times", tt.nodes, tt.forged, tt.how, sent, received, packets, streams, float64(received)/float64(sent))
 		if x := float64(received) / float64(sent); x > tt.most {
-			t.Errorf("%d nodes, %d invented members %s: the victim received %.0f times what the non-member sent", tt.nodes, tt.forged, tt.how, x)
+			t.Errorf("%d nodes, %d forged members %s: the victim received %.0f times what the non-member sent", tt.nodes, tt.forged, tt.how, x)
 		}
 	}
 }
 
-// Accusations at ever higher incarnations, all in one packet, must not take a member to an
-// incarnation that the others do not believe, because then it could never refute again.
+// Suspect messages at ever higher incarnations, all in one packet, must not take a member to an
+// incarnation that the others do not accept, because then it could never refute again.
 func TestForgedIncarnationsExpelNobody(t *testing.T) {
 	c := New(Options{Nodes: 12, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.Run(10 * time.Second)
@@ -98,8 +98,8 @@ func TestForgedIncarnationsExpelNobody(t *testing.T) {
 	}
 }
 
-// Accusations and leave messages at the highest incarnation that is believed, again and again, must not
-// keep a member out: the others have to believe its refutations at once.
+// Suspect messages and leave messages at the highest incarnation that is accepted, again and again,
+// must not keep a member out: the others have to accept its refutations at once.
 func TestSuspectMsgsAtTheLimitExpelNobody(t *testing.T) {
 	c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	left := 0
@@ -125,8 +125,8 @@ func TestSuspectMsgsAtTheLimitExpelNobody(t *testing.T) {
 	}
 }
 
-// Most members learn of a newcomer by gossip, and have not pinged it yet. They must not
-// believe at once that it is dead or has left, or forged messages could keep it out.
+// Most members learn of a new member by gossip, and have not pinged it yet. They must not accept at
+// once that it is dead or has left, or forged messages could keep it out.
 func TestForgedDeathsKeepNoNewMemberOut(t *testing.T) {
 	testkit.Long(t)
 	for _, leaves := range []bool{false, true} {
@@ -153,13 +153,13 @@ func TestForgedDeathsKeepNoNewMemberOut(t *testing.T) {
 		c.Run(time.Minute)
 		c.must(t)
 		if d := c.disagreement(c.Nodes); d != "" || left > 0 {
-			t.Errorf("leave messages %v: the newcomer was removed %d times; a minute later: %s", leaves, left, d)
+			t.Errorf("leave messages %v: the new member was removed %d times; a minute later: %s", leaves, left, d)
 		}
 	}
 }
 
-// Thousands of invented members, from packets or from a push/pull, must not keep the others so
-// busy that nobody notices a crash.
+// Thousands of forged members, from packets or from a push/pull, must not keep the others so busy
+// that nobody notices a crash.
 func TestForgedMembersHideNoCrash(t *testing.T) {
 	testkit.Long(t)
 	member, theirOwn := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("203.0.113.7")
@@ -256,11 +256,11 @@ func (c *Cluster) failOnLeave(t *testing.T) {
 	}
 }
 
-// incarnationLimit returns the highest incarnation that n believes now.
+// incarnationLimit returns the highest incarnation that n accepts now.
 func (c *Cluster) incarnationLimit(n *Node) uint32 { return uint32(c.now(n).Unix()) + 1<<22 }
 
-// A member refutes each leave message that another member believes, and the refutation is believed. This holds
-// after a forged message that the member is alive at the limit, and if clocks differ.
+// A member refutes each leave message that another member accepts, and the refutation is accepted.
+// This holds after a forged message that the member is alive at the limit, and if clocks differ.
 func TestRefutationsAtTheLimitAreAccepted(t *testing.T) {
 	for _, skew := range []time.Duration{0, -25 * time.Second, 25 * time.Second} {
 		for _, below := range []uint32{0, 30, 60} {
@@ -280,7 +280,8 @@ func TestRefutationsAtTheLimitAreAccepted(t *testing.T) {
 	}
 }
 
-// forgeIdleConns lets a host open two wires to n in the name of a member, and break them.
+// forgeIdleConns lets a host open two idle connections to n in the name of a member, and break
+// them.
 func (c *Cluster) forgeIdleConns(n *Node, host netip.Addr, as *Node) {
 	req := idleConnRequest(as, n)
 	for range 2 {
@@ -292,7 +293,8 @@ func (c *Cluster) forgeIdleConns(n *Node, host netip.Addr, as *Node) {
 	}
 }
 
-// Broken wires raise the incarnation twice a second, and the limit rises only once a second.
+// Broken idle connections raise the incarnation twice a second, and the limit rises only once a
+// second.
 func TestBrokenIdleConnsTakeNobodyBeyondTheLimit(t *testing.T) {
 	c := New(Options{Nodes: 4, Seed: 1, Link: LocalLink, Warm: true})
 	c.failOnLeave(t)
@@ -305,7 +307,7 @@ func TestBrokenIdleConnsTakeNobodyBeyondTheLimit(t *testing.T) {
 	c.Run(5 * time.Second)
 }
 
-// A recorded request for a wire stays valid, so this attack needs no key.
+// A recorded request for an idle connection stays valid, so this attack needs no key.
 func TestIdleConnsOfNonMembersCauseNoGossip(t *testing.T) {
 	c := New(Options{Nodes: 8, Seed: 1, Link: LocalLink, Warm: true, Check: true})
 	c.Run(5 * time.Second)

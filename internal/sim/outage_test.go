@@ -18,7 +18,8 @@ func (c *Cluster) outage(n *Node, lasts time.Duration, kind []Fault) {
 	}
 }
 
-// Without wires, no outage of three seconds is a death, because the shortest suspicion has four.
+// Without idle connections, no outage of three seconds is a death, because the shortest suspicion
+// has four.
 func TestShortOutagesCauseNoFalseDeath(t *testing.T) {
 	testkit.Long(t)
 	rejects := Fault{Verb: "firewall"}
@@ -52,7 +53,8 @@ func TestShortOutagesCauseNoFalseDeath(t *testing.T) {
 					}
 					c.Run(10 * time.Second)
 				}
-				// A call-out during the outage is lost, and a push/pull brings its incarnation.
+				// A preemptive refutation during the outage is lost, and a push/pull brings its
+				// incarnation.
 				c.Run(time.Minute)
 				if len(left) > 0 || c.Disagreement() != "" {
 					t.Errorf("%s, %d members, seed %d: reported as gone: %v. %s", name, size, seed, left, c.Disagreement())
@@ -62,14 +64,14 @@ func TestShortOutagesCauseNoFalseDeath(t *testing.T) {
 	}
 }
 
-// The wires that a member behind a proxy has opened itself still tell of its crash.
+// The idle connections that a member behind a proxy has opened itself still tell of its crash.
 func TestCrashBehindAProxyIsWitnessed(t *testing.T) {
 	c := warmCluster(8, 0, fixedLink, nil)
 	n := c.Nodes[1]
 	c.startProxy(n)
 	c.Run(10 * time.Second)
 	if len(n.idleConns) != 2 || n.Core.Witnessing(c.now(n)) != swim.Witnessed {
-		t.Errorf("%d wires, witnessing %v", len(n.idleConns), n.Core.Witnessing(c.now(n)))
+		t.Errorf("%d idle connections, witnessing %v", len(n.idleConns), n.Core.Witnessing(c.now(n)))
 	}
 	if took := c.untilAllKnow(t, killBehindProxy, []*Node{n}); took > 2200*time.Millisecond {
 		t.Errorf("known to all after %v", took)
@@ -98,13 +100,13 @@ func TestNodeKnowsWhyItsCrashWouldHaveNoWitness(t *testing.T) {
 		then   func(*Cluster)
 		want   swim.Witnessing
 	}{
-		"alone":          {1, nil, nil, swim.Witnessed},
-		"two":            {2, nil, nil, swim.Witnessed},
-		"eight":          {8, nil, nil, swim.Witnessed},
-		"switched off":   {8, switchOff("idle connections"), nil, swim.WiresOff},
-		"one with wires": {8, oneWithIdleConns, nil, swim.TooFewWithWires},
-		"service mesh":   {8, nil, mesh, swim.WiresProxied},
-		"just reset":     {8, nil, reset, swim.WiresNotOpen},
+		"alone":                     {1, nil, nil, swim.Witnessed},
+		"two":                       {2, nil, nil, swim.Witnessed},
+		"eight":                     {8, nil, nil, swim.Witnessed},
+		"switched off":              {8, switchOff("idle connections"), nil, swim.WiresOff},
+		"one with idle connections": {8, oneWithIdleConns, nil, swim.TooFewWithWires},
+		"service mesh":              {8, nil, mesh, swim.WiresProxied},
+		"just reset":                {8, nil, reset, swim.WiresNotOpen},
 	} {
 		c := warmCluster(tt.size, 0, LocalLink, tt.params)
 		if tt.then != nil {
@@ -142,7 +144,8 @@ func TestRefutedCrashesHoldNobody(t *testing.T) {
 	}
 }
 
-// After a stall of the whole host, all nodes wait longer for acks. That must not delay what wires find.
+// After a stall of the whole host, all nodes wait longer for acks. That must not delay what idle
+// connections find.
 func TestKillAfterAStallIsKnownAsSoon(t *testing.T) {
 	for seed := range uint64(10) {
 		c := warmCluster(8, seed, fixedLink, nil)

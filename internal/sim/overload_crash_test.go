@@ -62,7 +62,8 @@ func (c *Cluster) cost(end func(*Cluster, *Node)) float64 {
 	return (c.packetRate(lasts) - idleRate) * lasts.Seconds()
 }
 
-// A crash takes two updates instead of one, and a last look. On a shared CPU, that must not cause late probes and questions.
+// A crash takes two updates instead of one, and a final probe. On a shared CPU, that must not cause
+// late probes and questions.
 func TestCrashCostsLittleMoreThanALeave(t *testing.T) {
 	testkit.Long(t)
 	const nodes = 200

@@ -36,8 +36,8 @@ func (c *Cluster) packetRate(d time.Duration) float64 {
 	return float64(c.Net.Stats().Sent-before) / d.Seconds() / float64(len(c.Nodes))
 }
 
-// untilIdle returns after how long the cluster is idle for ten seconds in a row, or a time beyond the limit. An idle node
-// sends a ping and an ack each second, and hardly waits for the processor.
+// untilIdle returns after how long the cluster is idle for ten seconds in a row, or a time beyond
+// the limit. An idle node sends a ping and an ack each second, and hardly waits for the CPU.
 func (c *Cluster) untilIdle(limit time.Duration) (took time.Duration) {
 	const step = 2 * time.Second
 	for passed := step; passed <= took+10*time.Second && took <= limit; passed += step {
@@ -48,8 +48,8 @@ func (c *Cluster) untilIdle(limit time.Duration) (took time.Duration) {
 	return took
 }
 
-// All members share one processor. The margin is their limit, divided by what they use when idle. Below 1 they
-// still fit, because a busy processor saves the cost of waking up.
+// All members share one CPU. The margin is their limit, divided by what they use when idle. Below 1
+// they still fit, because a busy CPU saves the cost of waking up.
 func TestOverloadEndsByItself(t *testing.T) {
 	testkit.Slow(t)
 	massStart := func(nodes int, seed uint64, _ float64) *Cluster {
@@ -105,8 +105,9 @@ func TestOverloadEndsByItself(t *testing.T) {
 	}
 }
 
-// Round trips are longer than ProbeTimeout for good. Probes must not take helpers each time, and a silent
-// member must still be found: within a suspicion, and the three probes that begin and confirm it.
+// Round trips are longer than ProbeTimeout for good. Probes must not use indirect pings each time,
+// and a silent member must still be found: within a suspicion, and the three probes that begin and
+// confirm it.
 func TestSlowLinksCostNoPackets(t *testing.T) {
 	const nodes = 12
 	for _, rtt := range []time.Duration{600 * time.Millisecond, 900 * time.Millisecond, 1500 * time.Millisecond} {

@@ -253,8 +253,8 @@ func lossyRun(t *testing.T, seed uint64, nodes int, loss float64, lasts time.Dur
 	return float64(failures) / float64(probes), float64(dead) / float64(nodes)
 }
 
-// TestPaperFalseDetection: SWIM, section 3.1. The probe of a healthy member fails if the
-// ping or the ack is lost, and for each of K helpers at least one of four packets.
+// TestPaperFalseDetection: SWIM, section 3.1. The probe of a healthy member fails if the ping or
+// the ack is lost, and for each of K indirect-ping peers at least one of four packets.
 func TestPaperFalseDetection(t *testing.T) {
 	testkit.Long(t)
 	for _, tt := range []struct {
@@ -291,8 +291,8 @@ func TestPaperSuspicionLowersFalsePositives(t *testing.T) {
 	}
 }
 
-// TestPaperLocalHealth: Lifeguard, section IV-A. A member that reads all packets late
-// accuses fewer others when it knows its own health.
+// TestPaperLocalHealth: Lifeguard, section IV-A. A member that reads all packets late suspects
+// fewer others when it knows its own health.
 func TestPaperLocalHealth(t *testing.T) {
 	testkit.Long(t)
 	suspicions := func(off []string) (n int) {
@@ -311,15 +311,15 @@ func TestPaperLocalHealth(t *testing.T) {
 		return n
 	}
 	without, with := suspicions(plainSWIM()), suspicions(plainSWIM("awareness"))
-	t.Logf("a slow member accuses others %d times without local health, %d times with", without, with)
+	t.Logf("a slow member suspects others %d times without local health, %d times with", without, with)
 	if without < 50 || with > without/2 {
-		t.Errorf("local health lowers the accusations of a slow member from %d to %d, want half at most", without, with)
+		t.Errorf("local health lowers the suspect messages of a slow member from %d to %d, want half at most", without, with)
 	}
 }
 
-// TestPaperConfirmations: Lifeguard, section IV-B. An accusation that no other member
-// confirms takes β times as long. A real death is found as early as with the shortest
-// timeout, because others confirm it.
+// TestPaperConfirmations: Lifeguard, section IV-B. A suspect message that no other member confirms
+// takes β times as long. A real death is found as early as with the shortest timeout, because
+// others confirm it.
 func TestPaperConfirmations(t *testing.T) {
 	death := func(off []string) float64 {
 		var waits []float64
@@ -338,7 +338,7 @@ func TestPaperConfirmations(t *testing.T) {
 	alone := func(off []string) time.Duration {
 		c := New(Options{Nodes: 32, Seed: 1, Link: LocalLink, Warm: true, Params: switchOff(off...)})
 		n, suspect := c.Nodes[0], c.Nodes[1]
-		for _, other := range c.Nodes[2:] { // no other member can confirm, and the accused cannot refute
+		for _, other := range c.Nodes[2:] { // no other member can confirm, and the suspect cannot refute
 			c.crash(other)
 		}
 		c.Net.Cut(n.i, suspect.i)
@@ -353,11 +353,11 @@ func TestPaperConfirmations(t *testing.T) {
 		return over
 	}
 	shortest, longest := alone(plainSWIM()), alone(plainSWIM("confirmations"))
-	within(t, "timeouts of an accusation nobody confirms", float64(longest)/float64(shortest), 6, 0.1)
+	within(t, "timeouts of a suspect message nobody confirms", float64(longest)/float64(shortest), 6, 0.1)
 }
 
-// TestPaperBuddy: Lifeguard, section IV-C. A falsely accused member refutes sooner when
-// the next ping brings the accusation.
+// TestPaperBuddy: Lifeguard, section IV-C. A falsely suspected member refutes sooner when the next
+// ping brings the suspect message.
 func TestPaperBuddy(t *testing.T) {
 	refuted := func(off []string) float64 {
 		var waits []float64
@@ -372,7 +372,7 @@ func TestPaperBuddy(t *testing.T) {
 			for _, n := range c.Nodes {
 				if n != suspect {
 					c.accuse(n, suspect, 1, "n0", false)
-					n.Core.ForgetUpdates() // all know the accusation already
+					n.Core.ForgetUpdates() // all know the suspect message already
 				}
 			}
 			start, over := c.Net.Now(), 0.0
@@ -390,7 +390,7 @@ func TestPaperBuddy(t *testing.T) {
 		return quantile(waits, 0.5)
 	}
 	without, with := refuted(plainSWIM()), refuted(plainSWIM("buddy"))
-	t.Logf("an accused member refutes after %.2f s without the buddy system, %.2f s with (medians)", without, with)
+	t.Logf("a suspect refutes after %.2f s without the buddy system, %.2f s with (medians)", without, with)
 	if with > 3 || with > without/2 {
 		t.Errorf("the buddy system brings a refutation from %.2f s to %.2f s", without, with)
 	}

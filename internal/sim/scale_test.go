@@ -187,7 +187,7 @@ func (s *scale) cluster(change func(*swim.Params)) *Cluster {
 	debug.SetGCPercent(percent)
 	spreadPushPulls(c)
 	s.listen(c, nil)
-	c.Run(3*time.Second + time.Duration(c.rng.Int64N(int64(time.Second)))) // until all wires are open
+	c.Run(3*time.Second + time.Duration(c.rng.Int64N(int64(time.Second)))) // until all idle connections are open
 	return c
 }
 

@@ -21,8 +21,8 @@ var (
 	verboseFlag = flag.Bool("sim.v", false, "print every event of the run of -sim.seed")
 )
 
-// TestSimRandom runs random cases, as many at a time as there are processors. "make sim"
-// runs it for longer. A failure prints how to repeat it.
+// TestSimRandom runs random cases, as many at a time as there are CPUs. "make sim" runs it for
+// longer. A failure prints how to repeat it.
 func TestSimRandom(t *testing.T) {
 	if *withoutFlag != "" {
 		omitted = strings.Split(*withoutFlag, ",")

@@ -134,7 +134,8 @@ func TestLastOfThreeKnowsSoon(t *testing.T) {
 	}
 }
 
-// One of three members receives nothing for 10 s. It believes that the others are gone, but still refutes.
+// One of three members receives nothing for 10 s. It assumes that the others are gone, but still
+// refutes.
 func TestIsolatedOneOfThreeStaysAMember(t *testing.T) {
 	for seed := range uint64(20) {
 		c := warmCluster(3, seed, fixedLink, nil)

@@ -72,7 +72,7 @@ func TestManySuspectsLiftTheCap(t *testing.T) {
 	}
 }
 
-// One node has missed a refutation, and will miss the answers to its last look too.
+// One node has missed a refutation, and will miss the answers to its final probe too.
 func TestReminderBringsAMissedRefutation(t *testing.T) {
 	testkit.Long(t)
 	deaths := func(off ...string) (n int) {

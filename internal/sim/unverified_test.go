@@ -9,11 +9,13 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// A seed that has run for a while takes newcomers for unheard, and gives them no last look. So it reports
-// a killed one only after a repair of its list, although the wires are there and all others know at once.
+// A seed that has run for a while treats new members as not yet verified, and gives them no
+// final probe. So it reports a killed one only after a repair of its list, although the idle
+// connections are there and all others know at once.
 func TestOldMemberReportsAKilledUnverifiedMemberLater(t *testing.T) {
 	const nodes, killed = 60, 8
-	// untilKnown returns how long the seed and the others need to report newcomers that are killed at this age.
+	// untilKnown returns how long the seed and the others need to report new members that are
+	// killed at this age.
 	untilKnown := func(age time.Duration, off ...string) (seed, others time.Duration) {
 		c := New(Options{Nodes: nodes, Seed: 1, Link: LocalLink, Params: func(p *swim.Params) { *p = p.Without(off...) }})
 		first := c.Nodes[0]
@@ -53,7 +55,7 @@ func TestOldMemberReportsAKilledUnverifiedMemberLater(t *testing.T) {
 		t.Errorf("killed after 5 s, without checksums: the seed knows after %v, the others after %v; a suspicion lasts %v", seed, others, shortest)
 	}
 	if seed, _ := untilKnown(5*time.Second, "unverified members"); seed > time.Second {
-		t.Errorf("killed after 5 s, and no member is unheard: the seed knows after %v", seed)
+		t.Errorf("killed after 5 s, and all members are verified: the seed knows after %v", seed)
 	}
 	if seed, others := untilKnown(45 * time.Second); max(seed, others) > time.Second {
 		t.Errorf("killed after 45 s: the seed knows after %v, the others after %v", seed, others)

@@ -102,7 +102,7 @@ func (z *zoned) cluster() (c *Cluster) {
 		n.Core.SpreadPushPulls(epoch)
 		c.wake(n)
 	}
-	c.Run(4 * time.Second) // until all wires are open
+	c.Run(4 * time.Second) // until all idle connections are open
 	return c
 }
 
@@ -284,8 +284,9 @@ func TestZones(t *testing.T) {
 	}
 }
 
-// This is the worst effect of lies about zones: each node believes that only the liars share its zone. So the
-// liars get two thirds of all gossip. They answer pings, and have no gossip rounds.
+// This is the worst effect of lies about zones: each node assumes that only the malicious members
+// share its zone. So the malicious members get two thirds of all gossip. They answer pings, and
+// have no gossip rounds.
 func TestUpdatesPassMembersWithFalseZones(t *testing.T) {
 	const members, maliciousMembers = 200, 5
 	isMalicious := func(name string) bool { i, _ := strconv.Atoi(name[1:]); return i < maliciousMembers }

@@ -33,7 +33,7 @@ func difference(rng *rand.Rand, symbols, d int) (s Sketch, want []uint64) {
 	return s, want
 }
 
-// Members with other builds and processors must make the same symbols. A second program, in another
+// Members with other builds and CPUs must make the same symbols. A second program, in another
 // language, has computed these vectors.
 func TestGoldenVectors(t *testing.T) {
 	for element, want := range map[uint64][]int{

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// R93 (consul#4511): large push/pulls wait for a place.
+// R93 (consul#4511): large push/pulls wait for a slot.
 func TestLargeFramesAreFew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := Slots{Most: 2, PerSource: 2}
@@ -17,7 +17,7 @@ func TestLargeFramesAreFew(t *testing.T) {
 		}
 		first, second := take(t.Context(), 0), take(t.Context(), 0)
 		if first == nil || second == nil {
-			t.Fatal("no place")
+			t.Fatal("no slot")
 		}
 		began := time.Now()
 		if third := take(t.Context(), time.Second); third != nil || time.Since(began) != time.Second {
@@ -25,7 +25,7 @@ func TestLargeFramesAreFew(t *testing.T) {
 		}
 		time.AfterFunc(time.Second, func() { p.Leave(first) })
 		if take(t.Context(), time.Minute) == nil {
-			t.Error("the place that became free was not given")
+			t.Error("the slot that became free was not given")
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()

@@ -22,7 +22,7 @@ func TestSuspicionTimes(t *testing.T) {
 		{4, 6, 1000, time.Second, 2, 12 * time.Second, 72 * time.Second},
 		{6, 6, 100, 5 * time.Second, 4, 60 * time.Second, 360 * time.Second},
 		{1, 6, 2, 50 * time.Millisecond, 0, 50 * time.Millisecond, 300 * time.Millisecond},
-		// A node that does not probe still needs timeouts for the accusations that it hears.
+		// A node that does not probe still needs timeouts for the suspect messages that it hears.
 		{4, 6, 10, 0, 2, 4 * time.Second, 24 * time.Second},
 	} {
 		p := Params{SuspicionMult: tt.mult, SuspicionMaxMult: tt.maxMult, ProbeInterval: tt.probe}

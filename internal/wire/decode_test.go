@@ -33,8 +33,8 @@ const (
 	malformed = "malformed"
 )
 
-// The table has every form that a decoder must accept or refuse.
-// checkDecode compares each verdict with the reference codec.
+// The table has every form that a decoder must accept or refuse. checkDecode compares each result
+// with the reference codec.
 func TestDecodeForms(t *testing.T) {
 	ping := func() message { return new(Ping) }
 	indirect := func() message { return new(IndirectPing) }

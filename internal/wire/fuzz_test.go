@@ -37,10 +37,10 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// checkDecode checks everything that a decoder promises for any b: it does not panic; its
-// verdict and values are those of the reference codec; rest is the end of b; the error is
-// ErrShort if and only if more bytes could make b valid; and the value stays the same
-// when it is encoded and decoded again.
+// checkDecode checks everything that a decoder promises for any b: it does not panic; its result
+// and values are those of the reference codec; rest is the end of b; the error is ErrShort if and
+// only if more bytes could make b valid; and the value stays the same when it is encoded and
+// decoded again.
 func checkDecode(t *testing.T, make func() message, b []byte) {
 	t.Helper()
 	m, theirs := make(), oracle(make())

@@ -32,8 +32,8 @@ var decidedAbove = map[string]string{
 	"s_pp_cidr":                   "address filter",
 }
 
-// TestMalformed decodes the inputs of malformed.json and compares the verdict. Vectors
-// for nodes with keys are tested in the root package.
+// TestMalformed decodes the inputs of malformed.json and compares the result. Vectors for nodes
+// with keys are tested in the root package.
 func TestMalformed(t *testing.T) {
 	seen := map[string]bool{}
 	for _, v := range vectors(t, "malformed.json") {

@@ -85,10 +85,10 @@ func TestSuspectMsgOfAWitness(t *testing.T) {
 	}
 	var old oracleSuspectOrDead
 	if _, err := oracleDecode(&old, []byte(golden[1:])); err != nil || difference(&Dead{7, []byte("b"), []byte("a"), nil, true}, &old) != "" {
-		t.Errorf("as a verdict it is decoded as %+v, %v", old, err)
+		t.Errorf("as a dead message it is decoded as %+v, %v", old, err)
 	}
 	if got := (Dead{Incarnation: 7, Node: []byte("b"), From: []byte("a"), Ended: true}).Append(nil); string(got[1:]) != golden[1:] {
-		t.Errorf("the verdict is encoded as %q", got)
+		t.Errorf("the dead message is encoded as %q", got)
 	}
 	var original struct {
 		Incarnation uint32

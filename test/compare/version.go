@@ -101,7 +101,7 @@ func (v *version) runner(ctx context.Context, c *testCase) runner {
 func (v *version) ask(ctx context.Context, result any, args ...string) error {
 	cmd := exec.CommandContext(ctx, v.binary, "-test.run=^TestOperation$", "-test.timeout="+patience.String())
 	cmd.Args = append(cmd.Args, args...)
-	cmd.Env = append(cmd.Environ(), "GOMAXPROCS=1") // virtual time is cheapest on one processor
+	cmd.Env = append(cmd.Environ(), "GOMAXPROCS=1") // virtual time is cheapest on one CPU
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

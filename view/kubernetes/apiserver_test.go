@@ -86,7 +86,7 @@ func (c *controlPlane) await(what string, done func() bool) {
 	began := time.Now()
 	for ; !done(); time.Sleep(200 * time.Millisecond) {
 		if time.Since(began) > 2*time.Minute {
-			c.Fatal("waited in vain for ", what)
+			c.Fatal("timed out waiting for ", what)
 		}
 	}
 	c.Logf("%s: after %.1f s", what, time.Since(began).Seconds())

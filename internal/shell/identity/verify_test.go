@@ -71,9 +71,9 @@ func shutOut(from, at *memberlist.Memberlist) {
 // After a flood of signatures only an inquiry brings a refutation, and forged sessions stop inquiries.
 func TestForgedSessionsAndAFloodOfSignaturesCauseNoFalseDeath(t *testing.T) {
 	for name, lie := range map[string]swim.Message{
-		"accusation": {Type: wire.TypeSuspect, Suspect: wire.Suspect{Node: []byte("b"), From: []byte("liar")}},
-		"verdict":    {Type: wire.TypeDead, Dead: wire.Dead{Node: []byte("b"), From: []byte("liar")}},
-		"goodbye":    {Type: wire.TypeDead, Dead: wire.Dead{Node: []byte("b"), From: []byte("b")}},
+		"suspect message": {Type: wire.TypeSuspect, Suspect: wire.Suspect{Node: []byte("b"), From: []byte("liar")}},
+		"dead message":    {Type: wire.TypeDead, Dead: wire.Dead{Node: []byte("b"), From: []byte("liar")}},
+		"goodbye":         {Type: wire.TypeDead, Dead: wire.Dead{Node: []byte("b"), From: []byte("b")}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -182,12 +182,12 @@ func TestAnswersToAReplay(t *testing.T) {
 		answers int // acks, and one challenge
 		dropped []string
 	}{
-		"many pings":            {wire.AppendCompound(nil, slices.Repeat([][]byte{ping}, 10)), 4 + 1, nil},
-		"the sender leaves":     {beforeDeath("friend", "friend"), 1, nil},
-		"the sender is accused": {beforeDeath("friend", "c"), 1 + 1, nil},
-		"cut ping":              {ping[:len(ping)-1], 1, []string{"malformed"}},
-		"cut challenge":         {[]byte{byte(wire.TypeChallenge)}, 0, []string{"malformed"}},
-		"cut proof":             {[]byte{byte(wire.TypeProof)}, 0, []string{"replay"}},
+		"many pings":              {wire.AppendCompound(nil, slices.Repeat([][]byte{ping}, 10)), 4 + 1, nil},
+		"the sender leaves":       {beforeDeath("friend", "friend"), 1, nil},
+		"the sender is suspected": {beforeDeath("friend", "c"), 1 + 1, nil},
+		"cut ping":                {ping[:len(ping)-1], 1, []string{"malformed"}},
+		"cut challenge":           {[]byte{byte(wire.TypeChallenge)}, 0, []string{"malformed"}},
+		"cut proof":               {[]byte{byte(wire.TypeProof)}, 0, []string{"replay"}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := nodetest.NewWiretap(t, "b", sink, nodetest.Required)
@@ -246,7 +246,8 @@ func sealAs(m *memberlist.Memberlist, sealing swim.Sealing, to string, msg []byt
 	return b
 }
 
-// A node that is flooded with one recording keeps little memory, and sends fewer bytes than it receives.
+// A node that is flooded with one replayed packet keeps little memory, and sends fewer bytes than
+// it receives.
 func TestReplaysCostLittle(t *testing.T) {
 	sink := metertest.NewSink(t)
 	ping := nodetest.PingPacket("b", 1<<30).Buf
@@ -286,7 +287,8 @@ func TestReplaysCostLittle(t *testing.T) {
 	}
 }
 
-// The recording of a large compressed message must not use up what the node may decompress in a second.
+// The replay of a large compressed message must not use up what the node may decompress in a
+// second.
 func TestReplaysKeepNoLargeMessageOut(t *testing.T) {
 	sink := metertest.NewSink(t)
 	large := wire.AppendCompressed(nil, append([]byte{byte(wire.TypeUser)}, make([]byte, packet.Expansion-1)...))
@@ -301,7 +303,7 @@ func TestReplaysKeepNoLargeMessageOut(t *testing.T) {
 			}
 			b.Receives(sealAs(a.Memberlist, swim.SealNew, "b", large))
 			if b.Messages() != 1 || slices.Contains(sink.Reasons(), "malformed") {
-				t.Errorf("the new message was not used, or a recording counts as malformed: %q", sink.Reasons())
+				t.Errorf("the new message was not used, or a replay counts as malformed: %q", sink.Reasons())
 			}
 		})
 	}

@@ -33,8 +33,8 @@ func TestUserMessageLimits(t *testing.T) {
 	}
 }
 
-// Peers that never read the answer to their push/pull occupy a place until the timeout,
-// but delay no other stream.
+// Peers that never read the answer to their push/pull occupy a slot until the timeout, but delay no
+// other stream.
 func TestAnswersThatNobodyReadHoldUpNobodyElse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := nodetest.TapConfig("a")
@@ -75,7 +75,7 @@ func exchangeWith(tap *nodetest.TapTransport, member string) net.Conn {
 	return near
 }
 
-// X11: a slow event callback does not make the node refuse newcomers.
+// X11: a slow event callback does not make the node refuse new members.
 func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 	for _, slow := range []time.Duration{100 * time.Millisecond, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -91,9 +91,9 @@ func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 			for i := range 3 * stream.MaxPushPulls {
 				conn := exchangeWith(tap, fmt.Sprint(i))
 				if b, err := io.ReadAll(conn); err != nil || len(b) == 0 || wire.Type(b[0]) != wire.TypePushPull {
-					t.Fatalf("callbacks take %v: newcomer %d got %x, %v", slow, i, b, err)
+					t.Fatalf("callbacks take %v: new member %d got %x, %v", slow, i, b, err)
 				}
-				synctest.Wait() // the node frees the place after its answer; no callback ends meanwhile
+				synctest.Wait() // the node frees the slot after its answer; no callback ends meanwhile
 			}
 			if n, all := streamsOf(m).PushPulls(), streamsOf(m).Inbound(); n != 0 || all != 0 {
 				t.Errorf("callbacks take %v: %d push/pulls and %d streams are in progress", slow, n, all)
@@ -101,7 +101,7 @@ func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 			d.SetOn(nil)
 			time.Sleep(2 * slow)
 			synctest.Wait()
-			// The state of each newcomer comes after its join.
+			// The state of each new member comes after its join.
 			joined, states := 0, 0
 			for _, call := range d.Take() {
 				if strings.HasPrefix(call, "NotifyJoin") {
@@ -121,7 +121,8 @@ func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 	}
 }
 
-// X25 and X26 with SealRequired: a non-member gets no place at all, even with many hosts and a recording.
+// X25 and X26 with SealRequired: a non-member gets no slot at all, even with many hosts and a
+// replay.
 func TestNonMembersGetNoSlot(t *testing.T) {
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -150,7 +151,7 @@ func TestNonMembersGetNoSlot(t *testing.T) {
 		}
 		synctest.Wait()
 		if large, pushPulls := streamsOf(b.Memberlist).LargeFrames(), streamsOf(b.Memberlist).PushPulls(); large+pushPulls > 0 {
-			t.Errorf("non-members have %d places for large frames and %d for push/pulls", large, pushPulls)
+			t.Errorf("non-members have %d slots for large frames and %d for push/pulls", large, pushPulls)
 		}
 		began := time.Now()
 		nodetest.Join(t, a.Memberlist, b.Memberlist)

@@ -59,8 +59,8 @@ func TestFramesComeBackAsTheyWereSent(t *testing.T) {
 						t.Errorf("size %d: %d bytes, %v", size, len(got), err)
 					}
 					r.Release()
-					if n := r.Places().Len(); n != 0 {
-						t.Errorf("%d places still taken", n)
+					if n := r.Slots().Len(); n != 0 {
+						t.Errorf("%d slots still taken", n)
 					}
 				}
 			}
@@ -148,12 +148,12 @@ func TestManyStatesTakeASlot(t *testing.T) {
 	if _, err := r.ReadType(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := pushpull.ReadState(r); err != nil || r.Places().Len() != 1 {
-		t.Errorf("%v, %d places", err, r.Places().Len())
+	if _, err := pushpull.ReadState(r); err != nil || r.Slots().Len() != 1 {
+		t.Errorf("%v, %d slots", err, r.Slots().Len())
 	}
 	r.Release()
-	if r.Places().Len() != 0 {
-		t.Error("the place was not given back")
+	if r.Slots().Len() != 0 {
+		t.Error("the slot was not given back")
 	}
 }
 
@@ -168,8 +168,8 @@ func TestFewLongStatesAreALargeFrame(t *testing.T) {
 	}
 	r := reader(m, frame[1:], 0)
 	defer r.Release()
-	if _, err := pushpull.ReadState(r); err != nil || r.Place() == nil {
-		t.Errorf("%d bytes were read: error %v, place %v", r.BytesRead(), err, r.Place())
+	if _, err := pushpull.ReadState(r); err != nil || r.Slot() == nil {
+		t.Errorf("%d bytes were read: error %v, slot %v", r.BytesRead(), err, r.Slot())
 	}
 }
 

@@ -22,10 +22,10 @@ var (
 	AbandonIdleConn = abandonIdleConn
 )
 
-func (c *Conn) BytesRead() int             { return c.read }
-func (c *Conn) BufferSize() int            { return cap(c.buf) }
-func (c *Conn) Place() *streamlimit.Slot   { return c.slot }
-func (c *Conn) Places() *streamlimit.Slots { return c.slots() }
+func (c *Conn) BytesRead() int            { return c.read }
+func (c *Conn) BufferSize() int           { return cap(c.buf) }
+func (c *Conn) Slot() *streamlimit.Slot   { return c.slot }
+func (c *Conn) Slots() *streamlimit.Slots { return c.slots() }
 
 func (s *Streams) TakeUserMessage(c *Conn) (func(), error) {
 	return s.takeUserMessage(c, wire.TypeUser)
@@ -38,12 +38,12 @@ func (s *Streams) Inbound() int     { return int(s.limits.inbound.Load()) }
 func (s *Streams) PushPulls() int   { return s.limits.pushPulls.Len() }
 func (s *Streams) LargeFrames() int { return s.limits.large.Len() }
 
-// Wires counts the open wires.
+// Wires counts the open idle connections.
 func (s *Streams) Wires() int {
 	return driver.Get(s.driver, func(*core.Core) int { return len(s.idleConns) })
 }
 
-// EndIdleConns lets every wire send a close notification.
+// EndIdleConns lets every idle connection send a close notification.
 func (s *Streams) EndIdleConns() {
 	s.driver.Step(func(*core.Core, time.Time) {
 		for id := range s.idleConns {

@@ -15,7 +15,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The first frame of a stream may be a recording.
+// The first frame of a stream may be a replay.
 func TestRequestWithoutAHandshakeIsRefused(t *testing.T) {
 	sink := metertest.NewSink(t)
 	synctest.Test(t, func(t *testing.T) {

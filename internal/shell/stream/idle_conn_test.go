@@ -92,8 +92,8 @@ func TestNoIdleConnStaysInAProxy(t *testing.T) {
 	awaitIdleConns(t, 0, nodes...)
 }
 
-// idleConnCluster is five nodes in memory. With five nodes, each pair has one wire. Like a kernel,
-// idleConnCluster ends the streams of a killed node, and refuses new streams to it.
+// idleConnCluster is five nodes in memory. With five nodes, each pair has one idle connection. Like
+// a kernel, idleConnCluster ends the streams of a killed node, and refuses new streams to it.
 type idleConnCluster struct {
 	nodes   []*memberlist.Memberlist
 	traffic atomic.Int64 // bytes on all streams
@@ -157,11 +157,11 @@ func (t idleConnTransport) DialAddressTimeout(a memberlist.Address, timeout time
 	return nodetest.CountingConn{Conn: conn, Bytes: &t.w.traffic}, nil
 }
 
-// awaitIdleConns waits until each of the nodes has this number of wires.
+// awaitIdleConns waits until each of the nodes has this number of idle connections.
 func awaitIdleConns(t *testing.T, want int, nodes ...*memberlist.Memberlist) {
 	t.Helper()
 	for _, m := range nodes {
-		testkit.Await(t, fmt.Sprint(want, " wires of ", m.LocalNode().Name), 10*time.Millisecond, time.Minute, func() (any, bool) {
+		testkit.Await(t, fmt.Sprint(want, " idle connections of ", m.LocalNode().Name), 10*time.Millisecond, time.Minute, func() (any, bool) {
 			n := streamsOf(m).Wires()
 			return n, n == want
 		})
@@ -227,7 +227,7 @@ func TestResetIdleConnsAreOpenedAgain(t *testing.T) {
 	})
 }
 
-// plannedStops are the calls that send a close notification on wires.
+// plannedStops are the calls that send a close notification on idle connections.
 var plannedStops = map[string]func(*memberlist.Memberlist) error{
 	"Shutdown": (*memberlist.Memberlist).Shutdown,
 	"Leave":    func(m *memberlist.Memberlist) error { return m.Leave(time.Minute) },
@@ -264,7 +264,8 @@ func TestOnlyTheEndOfTheStreamBreaksAnIdleConn(t *testing.T) {
 	}
 }
 
-// The member may accept the wire after the opener has given up, and must not take its end for a crash.
+// The member may accept the idle connection after the opener has given up, and must not take its
+// end for a crash.
 func TestOpenerThatGivesUpSendsACloseNotification(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool

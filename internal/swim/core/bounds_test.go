@@ -119,7 +119,7 @@ func TestUpdatesFromNonMembersAreIgnored(t *testing.T) {
 			s.Handle(now.Add(tt.ago), &swim.Message{Type: wire.TypeAlive, Alive: *testkit.Alive(name, 7, 3), From: swim.Endpoint{Addr: netip.MustParseAddrPort(tt.sender)}})
 		}
 		if newMember, claim := s.table.Named("c") != nil, len(s.claims) > 0; newMember != tt.accepted || claim != tt.accepted {
-			t.Errorf("%+v: believes a newcomer: %v, a new address: %v", tt, newMember, claim)
+			t.Errorf("%+v: accepts a new member: %v, a new address: %v", tt, newMember, claim)
 		}
 	}
 }
@@ -139,7 +139,8 @@ func TestUpdateFromANonMemberCausesADialWithAName(t *testing.T) {
 	}
 }
 
-// Updates from an unknown host are believed as soon as a member has reported a newcomer on that host.
+// Updates from an unknown host are accepted as soon as a member has reported a new member on that
+// host.
 func TestUpdateFromANewMemberIsAccepted(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -149,10 +150,10 @@ func TestUpdateFromANewMemberIsAccepted(t *testing.T) {
 	}
 	const b, c = "10.0.0.2:7946", "10.0.0.3:7946"
 	if accepts(c, testkit.Alive("d", 1, 4)) {
-		t.Error("believes c before it is a member")
+		t.Error("accepts c before it is a member")
 	}
 	if !accepts(b, testkit.Alive("c", 1, 3)) || !accepts(c, testkit.Alive("d", 1, 4)) {
-		t.Error("does not believe b about c, or c about d")
+		t.Error("does not accept b about c, or c about d")
 	}
 }
 
@@ -205,7 +206,7 @@ func countSent(s *Core, kind wire.Type, name string) (n int) {
 }
 
 // Most members ask only once whether a leave message is true. They must get the refutation, even if
-// longer updates about invented members fill the ack.
+// longer updates about forged members fill the ack.
 func TestOtherUpdatesDoNotCrowdOutARefutation(t *testing.T) {
 	for meta := range 100 {
 		s, now := loneCore(nil)
@@ -225,8 +226,8 @@ func TestOtherUpdatesDoNotCrowdOutARefutation(t *testing.T) {
 	}
 }
 
-// A compressed packet or push/pull holds very many leave messages or accusations. Each can name a higher
-// incarnation of the same member, which may be invented at a third party's address.
+// A compressed packet or push/pull holds very many leave messages or suspect messages. Each can
+// name a higher incarnation of the same member, which may be forged at a third party's address.
 func TestQuestionsAreBounded(t *testing.T) {
 	for verified, want := range map[bool]int{true: admit.MaxQuestions, false: admit.MaxUnverifiedQuestions} {
 		for state, kind := range map[swim.State]wire.Type{swim.Suspect: wire.TypeSuspect, swim.Left: wire.TypeDead} {
@@ -239,7 +240,7 @@ func TestQuestionsAreBounded(t *testing.T) {
 					s.Merge(now, Origin{}, []wire.NodeState{{Name: []byte("victim"), Incarnation: m.Incarnation() + 1, State: int(state)}})
 				}
 				if n := countSent(s, kind, "victim"); n != want {
-					t.Errorf("heard %v, state %d: %d packets, want %d", verified, state, n, want)
+					t.Errorf("verified %v, state %d: %d packets, want %d", verified, state, n, want)
 				}
 				now = now.Add(time.Second)
 			}
@@ -262,7 +263,7 @@ func TestSlowNonMemberStopsNoPushPull(t *testing.T) {
 	}
 }
 
-// The liars answer pings, never refute, and leave the push/pulls with them open.
+// The malicious members answer pings, never refute, and leave the push/pulls with them open.
 func TestSlowSuspectsStopNoPushPull(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.ProbeInterval = 0 })
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -307,7 +308,7 @@ func TestMemberThatHasStayedIsAskedAboutItsLeaveMessage(t *testing.T) {
 	}
 }
 
-// Without a limit, each verdict of a higher incarnation would begin another final probe.
+// Without a limit, each dead message of a higher incarnation would begin another final probe.
 func TestDeadMsgsCauseFewPings(t *testing.T) {
 	c, now := crowdedCore(8, nil)
 	c.Collect(new(swim.Effects))

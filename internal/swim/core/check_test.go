@@ -25,7 +25,7 @@ func TestCheckNotices(t *testing.T) {
 			s.p.AwarenessMax--
 		}, "health score 8"},
 		{"lost itself", func(s *Core, _ time.Time, _ *member) { s.self = backport.New(*s.self) }, "lost itself"},
-		{"believes itself dead", func(s *Core, now time.Time, _ *member) {
+		{"lists itself as dead", func(s *Core, now time.Time, _ *member) {
 			self := s.self.Record().Copy()
 			self.State = swim.Dead
 			s.table.Set(s.self, self, now)
@@ -53,7 +53,7 @@ func TestCheckNotices(t *testing.T) {
 			s.suspect(now, b, suspectMsg{incarnation: 1, from: "c"})
 			detailsOf(b).suspicion.confirmers = make([]string, 5)
 		}, "counts 5 of 0 accusers"},
-		{"last look lost", func(s *Core, now time.Time, b *member) {
+		{"final probe lost", func(s *Core, now time.Time, b *member) {
 			s.suspect(now, b, suspectMsg{incarnation: 1, from: "c"})
 			s.startFinalProbe(now, b)
 			detailsOf(b).suspicion.finalProbe = &finalProbe{livenessCheck: livenessCheck{member: b}}

@@ -27,9 +27,9 @@ func TestWhichNewMetadataResumesAnAlarm(t *testing.T) {
 		vsn         int
 		want        bool
 	}{
-		"an update":                   {swim.PreemptiveRefuteStep, swim.VersionsLen + 1, true},
-		"a call-out or a new process": {1 + swim.PreemptiveRefuteStep, swim.VersionsLen + 1, false},
-		"a new process of v0.7.0":     {2, swim.VersionsLen, false},
+		"an update": {swim.PreemptiveRefuteStep, swim.VersionsLen + 1, true},
+		"a preemptive refutation or a new process": {1 + swim.PreemptiveRefuteStep, swim.VersionsLen + 1, false},
+		"a new process of v0.7.0":                  {2, swim.VersionsLen, false},
 	} {
 		b := newChurnBench(t, 8, 0, nil)
 		m := b.table.Named("m1")
@@ -52,7 +52,7 @@ func TestNodeWithoutABrokenIdleConnRequestsTheDeadMsg(t *testing.T) {
 		b.startCrashCheck(b.now, m, broken)
 		b.handleSuspect(b.now, &wire.Suspect{Incarnation: 1, Node: []byte("m1"), From: []byte("m0"), Ended: true})
 		if asks := !detailsOf(m).suspicion.requestDeadAt.IsZero(); asks == broken {
-			t.Errorf("broken wire: %v, plans to ask: %v", broken, asks)
+			t.Errorf("broken idle connection: %v, plans to ask: %v", broken, asks)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestDeadMsgAnswersOnlyThePacketThatAsked(t *testing.T) {
 			deadMsgs += len(v.pingFrom("m2", wire.Ping{SeqNo: 1}).Msgs) - 1
 		}
 		if deadMsgs != want {
-			t.Errorf("%v after the question: %d verdicts", delay, deadMsgs)
+			t.Errorf("%v after the question: %d dead messages", delay, deadMsgs)
 		}
 	}
 }

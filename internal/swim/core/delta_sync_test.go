@@ -133,7 +133,7 @@ func TestDeltaSyncCostsByTheDifference(t *testing.T) {
 			x, kinds, size := compare(t, a, b)
 			t.Logf("%5d members, %3d changed: %5d bytes in %d messages", members, changed, size, len(kinds))
 			if x.Ended != swim.Synced || x.Differences != changed {
-				t.Errorf("%d members, %d changed: the comparison ended as %+v after %v, want Settled with one difference for each change", members, changed, x, kinds)
+				t.Errorf("%d members, %d changed: the delta sync ended as %+v after %v, want Settled with one difference for each change", members, changed, x, kinds)
 			}
 			if a.ViewHash() != b.ViewHash() {
 				t.Errorf("%d members, %d changed: view hashes = %v and %v, want them equal", members, changed, a.ViewHash(), b.ViewHash())
@@ -167,13 +167,13 @@ func TestDeltaSyncGivesUpWhenWholeTablesAreBetter(t *testing.T) {
 		before, ids := a.ViewHash(), a.Reconciler().ClusterIDs()
 		x, kinds, size := compare(t, a, b)
 		if x.Ended != swim.TooDifferent {
-			t.Errorf("%s: the comparison ended as %+v after %v, want TooDifferent", what, x, kinds)
+			t.Errorf("%s: the delta sync ended as %+v after %v, want TooDifferent", what, x, kinds)
 		}
 		if size > 400/2*14+100 {
-			t.Errorf("%s: the comparison took %d bytes, want at most %d", what, size, 400/2*14+100)
+			t.Errorf("%s: the delta sync took %d bytes, want at most %d", what, size, 400/2*14+100)
 		}
 		if a.ViewHash() != before {
-			t.Errorf("%s: the comparison has changed the member list", what)
+			t.Errorf("%s: the delta sync has changed the member list", what)
 		}
 		if !bytes.Equal(ids, a.Reconciler().ClusterIDs()) {
 			t.Errorf("%s: cluster IDs = %x, want the unchanged %x", what, a.Reconciler().ClusterIDs(), ids)
@@ -300,7 +300,7 @@ func TestTwoRecordsWithOneIncarnationGoToTheMember(t *testing.T) {
 
 // A compressed stream can hold thousands of forged records with the known incarnation, and the forger chooses their bytes.
 func TestDeltaSyncReflectsFewRecords(t *testing.T) {
-	for name, want := range map[string]int{"m5": reconcile.MaxShownRecords, "m300": 0} { // m300 is unheard, so it may be a third party
+	for name, want := range map[string]int{"m5": reconcile.MaxShownRecords, "m300": 0} { // m300 is unverified, so it may be a third party
 		v := newViewer(0, 300)
 		v.now = v.now.Add(time.Minute)
 		v.hear(memberNumber(300, 1, ""))
@@ -390,8 +390,8 @@ func FuzzDeltaSync(f *testing.F) {
 	})
 }
 
-// roundsOf runs the push/pulls of v for a time, and returns their kinds: T for a whole table, C for a comparison with
-// the user state, and x for one without. end says how each comparison ends.
+// roundsOf runs the push/pulls of v for a time, and returns their kinds: T for a whole table, C for
+// a delta sync with the user state, and x for one without. end says how each delta sync ends.
 func (v *viewer) roundsOf(d time.Duration, end DeltaSync) (kinds string) {
 	for until := v.now.Add(d); v.NextDeadline().Before(until); {
 		v.now = v.NextDeadline()
@@ -458,7 +458,8 @@ func TestRoundsOfPushPull(t *testing.T) {
 	}
 }
 
-// The extra rounds of a mass start end with whole tables, but without the user state. So they must not put the regular ones off.
+// The extra rounds of a mass start end with whole tables, but without the user state. So they must
+// not postpone the regular ones.
 func TestUserStateTravelsDuringAMassStart(t *testing.T) {
 	v := newViewer(0, 2000)
 	kinds := ""
@@ -555,7 +556,7 @@ func TestMassStartExpeditesDeltaSyncs(t *testing.T) {
 		t.Errorf("%d rounds while members join (%q), want 8 to 13", len(during), during)
 	}
 	if soon != "xxx" {
-		t.Errorf("rounds just after the joins = %q, want xxx: three comparisons without user state", soon)
+		t.Errorf("rounds just after the joins = %q, want xxx: three delta syncs without user state", soon)
 	}
 	if later != "" {
 		t.Errorf("later rounds = %q, want none", later)

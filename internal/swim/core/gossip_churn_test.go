@@ -143,9 +143,9 @@ func TestHighChurnKeepsToBytesAndPackets(t *testing.T) {
 	}{
 		{"a steady flow", 1100, 100, false, 100, budget},
 		{"too much", 1100, 300, false, 100, budget},
-		{"constant accusations", 1100, 100, true, 120, budget},
+		{"constant suspect messages", 1100, 100, true, 120, budget},
 		{"1,000 members", 999, 100, false, 100, budget},
-		{"1,000 members and constant accusations", 999, 100, true, 120, budget},
+		{"1,000 members and constant suspect messages", 999, 100, true, 120, budget},
 		{"500 members", 499, 100, false, 45, budget},
 	} {
 		b := newChurnBench(t, tt.members, 0, nil)
@@ -176,12 +176,12 @@ func TestHighChurnTakesSteadyChanges(t *testing.T) {
 		b := newChurnBench(t, tt.members, 0, nil)
 		b.flow(tt.rate, 8, 30*time.Second)
 		if b.pacer.InHighChurn() != tt.want {
-			t.Errorf("%+v: the core is under load when it should not be, or the reverse", tt)
+			t.Errorf("%+v: the core is in high churn when it should not be, or the reverse", tt)
 		}
 		b.pass(time.Minute)
 		b.accuse(1)
 		if b.pacer.InHighChurn() || b.Queued() != 1 {
-			t.Errorf("%+v: a minute later %d updates wait, and load is %v", tt, b.Queued(), b.pacer.InHighChurn())
+			t.Errorf("%+v: a minute later %d updates wait, and high churn is %v", tt, b.Queued(), b.pacer.InHighChurn())
 		}
 	}
 }
@@ -248,7 +248,7 @@ func TestShortRecordsGoOnlyToMembersThatReadThem(t *testing.T) {
 	b := newChurnBench(t, 1100, 300, nil)
 	b.flow(1, 8, 10*time.Second)
 	if len(b.short) > 0 {
-		t.Errorf("short records without load: %v", b.short)
+		t.Errorf("short records without high churn: %v", b.short)
 	}
 	b.flow(20, 8, 20*time.Second)
 	for name := range b.short {
@@ -268,7 +268,7 @@ func TestNoClassStarvesInHighChurn(t *testing.T) {
 	b.accuse(1)
 	b.pass(b.p.GossipInterval / 10)
 	if b.sent["suspect m1"] == 0 || b.gossipIsBehind() {
-		t.Errorf("an accusation waits behind %d updates", b.Queued())
+		t.Errorf("a suspect message waits behind %d updates", b.Queued())
 	}
 	for i := 2; i < 290; i++ {
 		b.accuse(i)

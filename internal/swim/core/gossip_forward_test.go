@@ -14,9 +14,9 @@ import (
 
 const noAck = time.Hour
 
-// floodQueues keeps all lanes full for ten seconds, and returns how many packets each target has
-// got in the last five. before runs in each tick. roundTrip says when the ack for the nth ping of a
-// lane comes.
+// floodQueues keeps all forwarding queues full for ten seconds, and returns how many packets each
+// target has got in the last five. before runs in each tick. roundTrip says when the ack for the
+// nth ping of a forwarding queue comes.
 func floodQueues(t *testing.T, before func(*Core, time.Time), roundTrip func(queue uint8, n int) time.Duration) map[swim.Endpoint]int {
 	s, now := crowdedCore(31, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = time.Hour, 0, true })
 	now = pass(s, now, time.Minute)
@@ -54,10 +54,10 @@ func floodQueues(t *testing.T, before func(*Core, time.Time), roundTrip func(que
 }
 
 func TestForwardingQueuesFollowTheirAcks(t *testing.T) {
-	const top, rounds = 600, 75 // packets in five seconds: of one lane at most, and of all rounds
+	const top, rounds = 600, 75 // packets in five seconds: of one queue at most, and of all rounds
 	for name, test := range map[string]struct {
 		roundTrip   func(queue uint8, n int) time.Duration
-		least, most int // for each lane
+		least, most int // for each forwarding queue
 	}{
 		"quick acks":            {func(uint8, int) time.Duration { return 0 }, top - 1, top + 1},
 		"a long way":            {func(uint8, int) time.Duration { return 100 * time.Millisecond }, top - 1, top + 1},

@@ -31,7 +31,7 @@ func TestWhichRecordsAreOffered(t *testing.T) {
 	}{
 		{"large", 1100, 20, gossip.OfferAbove + 1, "", true},
 		{"small", 1100, 20, gossip.OfferAbove, "", false},
-		{"without load", 1100, 1, swim.MaxMeta, "", false},
+		{"without high churn", 1100, 1, swim.MaxMeta, "", false},
 		{"with a key or an unknown tail", 1100, 20, swim.MaxMeta, "x", false},
 		{"in a smaller cluster", 200, 20, swim.MaxMeta, "", true},
 	} {
@@ -101,12 +101,12 @@ func TestOffersCauseRequestsForUpdatesAtMembersOnly(t *testing.T) {
 		t.Errorf("sends %x", fx.Msgs)
 	}
 	for what, o := range map[string]wire.Offer{
-		"of known records":         {From: []byte("m5"), Records: wire.AppendOffered(nil, 1, "m1")},
-		"from a non-member":        {From: []byte("stranger"), Records: records},
-		"from v0.7.0":              {From: []byte("m0"), Records: records},
-		"from a dead member":       {From: []byte("m3"), Records: records},
-		"from an unheard member":   {From: []byte("m10"), Records: records},
-		"in the name of this node": {From: []byte("me"), Records: records},
+		"of known records":          {From: []byte("m5"), Records: wire.AppendOffered(nil, 1, "m1")},
+		"from a non-member":         {From: []byte("stranger"), Records: records},
+		"from v0.7.0":               {From: []byte("m0"), Records: records},
+		"from a dead member":        {From: []byte("m3"), Records: records},
+		"from an unverified member": {From: []byte("m10"), Records: records},
+		"in the name of this node":  {From: []byte("me"), Records: records},
 	} {
 		if fx := b.receive(o.Append(nil)); len(fx.Datagrams) > 0 {
 			t.Errorf("an offer %s is answered", what)
@@ -114,7 +114,7 @@ func TestOffersCauseRequestsForUpdatesAtMembersOnly(t *testing.T) {
 	}
 }
 
-// offeringBench returns a core under load that has just sent offers.
+// offeringBench returns a core in high churn that has just sent offers.
 func offeringBench(t *testing.T) *churnBench {
 	b := newChurnBench(t, 200, 0, func(p *swim.Params) { p.Off = 0 })
 	b.flow(100, swim.MaxMeta, 20*time.Second)

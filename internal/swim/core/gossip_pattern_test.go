@@ -132,12 +132,12 @@ func TestReceivedBroadcastsGetOneQuickRoundUnlessTheSenderHasToldAll(t *testing.
 }
 
 // X49: only the first transmissions of updates get packets of their own at once, and fewer of them
-// after a refutation. Rounds that ask the Delegate do not hurry the rest.
+// after a refutation. Rounds that ask the Delegate do not expedite the rest.
 func TestRepeatsOfUpdatesWait(t *testing.T) {
-	for unsettled, want := range map[bool]int{false: gossip.FreshPackets, true: gossip.FreshPackets / 2} {
+	for recentRefutation, want := range map[bool]int{false: gossip.FreshPackets, true: gossip.FreshPackets / 2} {
 		s, now := crowdedCore(40, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval, p.UserGossip = time.Hour, 0, true })
 		now = pass(s, now, time.Minute)
-		if unsettled {
+		if recentRefutation {
 			s.health.AnySuspicionRefuted(now)
 		}
 		s.queueAlive(now, s.table.Named("m1"))
@@ -148,7 +148,7 @@ func TestRepeatsOfUpdatesWait(t *testing.T) {
 		}{{10 * time.Millisecond, want}, {time.Second, want}, {10 * time.Second, s.pacer.TransmitLimit()}} {
 			now = observe(s, now, step.lasts, func(fx *swim.Effects) { sent += len(fx.Msgs) })
 			if sent != step.sent {
-				t.Errorf("unsettled %v: %d transmissions after %v more, want %d", unsettled, sent, step.lasts, step.sent)
+				t.Errorf("recent refutation %v: %d transmissions after %v more, want %d", recentRefutation, sent, step.lasts, step.sent)
 			}
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// X7: a node that receives a message only now and then delays the end of a suspicion. Each delay is as long as the
-// node was deaf, and their sum has a limit.
+// X7: a node that receives a message only now and then delays the end of a suspicion. Each delay is
+// as long as the node was isolated, and their sum has a limit.
 func TestIsolatedNodeExtendsASuspicionWithinBounds(t *testing.T) {
 	s, now := crowdedCore(2, nil)
 	suspected := s.table.Named("m1")
@@ -18,11 +18,11 @@ func TestIsolatedNodeExtendsASuspicionWithinBounds(t *testing.T) {
 		makeIsolated(s, now, isolatedFor)
 		suspicionTimer{suspected}.onTimer(s, now)
 		if !sp.timer.At().After(now) {
-			t.Fatalf("a deaf node ends a suspicion at %v, due at %v", sp.timer.At(), now)
+			t.Fatalf("an isolated node ends a suspicion at %v, due at %v", sp.timer.At(), now)
 		}
 		s.observeReception(now)
 		if got, want := sp.deadline().Sub(due), min(time.Duration(i)*isolatedFor, maxExtensions*sp.min); got != want {
-			t.Fatalf("deaf for %d times %v, the suspicion was put off by %v, want %v", i, isolatedFor, got, want)
+			t.Fatalf("isolated for %d times %v, the suspicion was extended by %v, want %v", i, isolatedFor, got, want)
 		}
 		if err := s.CheckAt(now); err != nil {
 			t.Fatal(err)

@@ -42,8 +42,8 @@ func TestCrashIsNoticedWithIntervalsOfAMillisecond(t *testing.T) {
 	}
 }
 
-// A machine that was suspended often gets its network back some seconds later. Until then
-// this node accuses nobody.
+// A machine that was suspended often gets its network back some seconds later. Until then this node
+// suspects nobody.
 func TestNetworkMayReturnAfterAPause(t *testing.T) {
 	s, now := crowdedCore(10, nil)
 	now = now.Add(time.Hour)

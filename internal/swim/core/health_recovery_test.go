@@ -89,11 +89,11 @@ func TestRecoveryEndsTheLongWaits(t *testing.T) {
 	s.timers.Remove(&s.rounds[roundGossip])
 	s.wakeGossip(p.sent)
 	if sp.finalProbe.timeout < 10*time.Second || s.rounds[roundGossip].At().Sub(p.sent) < 5*time.Second {
-		t.Fatalf("a starved node looks for %v, and gossips after %v", sp.finalProbe.timeout, s.rounds[roundGossip].At().Sub(p.sent))
+		t.Fatalf("the final probe of a starved node lasts %v, and it gossips after %v", sp.finalProbe.timeout, s.rounds[roundGossip].At().Sub(p.sent))
 	}
 	now = pass(s, ackAfter(s, p, time.Millisecond), s.rounds[roundProbe].At().Sub(p.sent))
 	if sp.finalProbe.timeout > s.p.ProbeInterval || s.rounds[roundGossip].At().Sub(now) > time.Second {
-		t.Errorf("a node that has recovered looks for %v, and gossips after %v", sp.finalProbe.timeout, s.rounds[roundGossip].At().Sub(now))
+		t.Errorf("the final probe of a recovered node lasts %v, and it gossips after %v", sp.finalProbe.timeout, s.rounds[roundGossip].At().Sub(now))
 	}
 }
 
@@ -134,7 +134,7 @@ func TestLeaveIsAcceptedInAProcessThatKeepsPausing(t *testing.T) {
 	s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m0"), From: []byte("m0")})
 	took := runLate(s, now, s.table.Named("m0").Gone)
 	if took < 3*time.Second || took > 6*time.Second {
-		t.Errorf("the leave message is believed after %v, want after two pauses have put it off", took)
+		t.Errorf("the leave message is accepted after %v, want after two pauses have postponed it", took)
 	}
 }
 
@@ -144,7 +144,7 @@ func TestRefusedFinalProbeEndsInAProcessThatKeepsPausing(t *testing.T) {
 	b.pass(sp.finalProbe.streamAfter(b.Core))
 	b.Refused(b.now, sp.finalProbe.stream)
 	if took := runLate(b.Core, b.now, b.table.Named("m0").Gone); took < 2*time.Second || took > 4*time.Second {
-		t.Errorf("the member is dead after %v, want after one pause has put that off", took)
+		t.Errorf("the member is dead after %v, want after one pause has postponed that", took)
 	}
 }
 
@@ -177,7 +177,7 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 		sp := detailsOf(b.table.Named("m1")).suspicion
 		b.requestDeadMsg(sp.requestDeadAt.Add(late), b.table.Named("m1"))
 		if asked := sp.requestDeadAt.IsZero(); asked != onTime {
-			t.Errorf("%v late: asks for the verdict: %v", late, asked)
+			t.Errorf("%v late: asks for the dead message: %v", late, asked)
 		}
 
 		b.startCrashCheck(b.now, b.table.Named("m2"), false)
@@ -185,7 +185,7 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 		b.timers.Set(b.now, &a.timer, a.began.Add(a.timeout))
 		a.onTimer(b.Core, a.timer.At().Add(late))
 		if a.witness != onTime {
-			t.Errorf("%v late: accuses a silent neighbour: %v", late, a.witness)
+			t.Errorf("%v late: suspects a silent neighbour: %v", late, a.witness)
 		}
 
 		s, now := crowdedCore(20, nil)
@@ -198,7 +198,8 @@ func TestProcessThatRunsLateAddsNoLoad(t *testing.T) {
 	}
 }
 
-// A proxy may have closed the wire, and whatever has paused this process may have paused the member too.
+// A proxy may have closed the idle connection, and whatever has paused this process may have paused
+// the member too.
 func TestSilenceProvesNoCrashAfterAPause(t *testing.T) {
 	b := newChurnBench(t, 8, 0, func(p *swim.Params) { p.ProbeInterval = time.Second })
 	m := b.table.Named("m1")
@@ -231,7 +232,7 @@ func TestSilenceProvesNoCrashToAStarvedNode(t *testing.T) {
 	}
 }
 
-// No other member could accuse the silent one.
+// No other member could suspect the silent one.
 func TestProcessThatKeepsPausingFindsItsOnlyPeerDead(t *testing.T) {
 	s, now := crowdedCore(1, nil)
 	if took := runLate(s, now, s.table.Named("m0").Gone); took < 10*time.Second || took >= time.Minute {
@@ -239,14 +240,14 @@ func TestProcessThatKeepsPausingFindsItsOnlyPeerDead(t *testing.T) {
 	}
 }
 
-// On a busy network the verdict overtakes the accusation.
+// On a busy network the dead message overtakes the suspect message.
 func TestDeadMsgOfAWitnessCountsAsItsSuspectMsg(t *testing.T) {
 	for _, witness := range []bool{false, true} {
 		s, now := starvedCore()
 		s.handleDead(now, &wire.Dead{Incarnation: 1, Node: []byte("m2"), From: []byte("m1"), Ended: witness})
 		m := s.table.Named("m2")
 		if lasts := detailsOf(m).suspicion.timer.At().Sub(now); (lasts <= s.p.ProbeInterval) != witness {
-			t.Errorf("witness %v: the last look lasts %v", witness, lasts)
+			t.Errorf("witness %v: the final probe lasts %v", witness, lasts)
 		}
 		var passedOn wire.Dead
 		if _, err := passedOn.Decode(appendUpdate(nil, &m.Update.Value)[1:]); err != nil || passedOn.Ended != witness {

@@ -72,7 +72,7 @@ func TestOnlyARestartWithALowIncarnationIsSuspected(t *testing.T) {
 		a.Node, a.Addr, a.Port, a.Incarnation = []byte("m1"), m.Record().Addr, tt.port, m.Incarnation()+tt.higher
 		v.hear(a)
 		if n := countSent(v.Core, wire.TypeSuspect, "m1"); (n > 0) != tt.suspect {
-			t.Errorf("%s: %d accusations", name, n)
+			t.Errorf("%s: %d suspect messages", name, n)
 		}
 	}
 }

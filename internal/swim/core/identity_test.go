@@ -18,9 +18,10 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// FuzzIdentities gives a core with an Identity any messages that the shell would pass on, while its signer takes any time.
-// The invariants must hold after every step, each signature that the core sends must fit its message, and each ticket
-// must complete once. Only the member's key, an answer or a longer certificate may change a living member's record.
+// FuzzIdentities gives a core with an Identity any messages that the shell would pass on, while its
+// signer takes any time. The invariants must hold after every step, each signature that the core
+// sends must fit its message, and each ticket must complete once. Only the member's key, an answer
+// or a longer certificate may change a live member's record.
 func FuzzIdentities(f *testing.F) {
 	for seed := range 200 {
 		in := make([]byte, 400)
@@ -211,7 +212,7 @@ func (k *keyedCore) act() {
 	k.settle()
 }
 
-// guard checks that f, which handles a, changes a living member with a key only if a allows it.
+// guard checks that f, which handles a, changes a live member with a key only if a allows it.
 func (k *keyedCore) guard(a *wire.Alive, f func()) {
 	m := k.c.table.Find(a.Node)
 	if m == nil || m.Gone() || !k.c.keyed(m) {
@@ -298,8 +299,8 @@ func (k *keyedCore) checkSignature(a *wire.Alive) {
 	}
 }
 
-// A liar has used up the checks of signatures, and the questions to unheard members. Without a certificate the
-// suspect may be invented, at the address of a third party.
+// A malicious member has used up the checks of signatures, and the questions to unverified members.
+// Without a certificate the suspect may be forged, at the address of a third party.
 func TestCertifiedNewMemberIsAskedForItsRefutation(t *testing.T) {
 	for _, certified := range []bool{true, false} {
 		v, a := newViewer(0, 10), memberNumber(10, 1, "")

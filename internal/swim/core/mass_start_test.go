@@ -32,7 +32,7 @@ func TestStarvedNodeOpensAnIdleConnToALastingNeighbour(t *testing.T) {
 			s.maintainConns(now)
 		}
 		if rounds != want {
-			t.Errorf("a lag of %v: the wire is opened in round %d, want %d", lag, rounds, want)
+			t.Errorf("a lag of %v: the idle connection is opened in round %d, want %d", lag, rounds, want)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func (s *starter) newMember() {
 	addLikeSelf(s.Core, s.now, fmt.Sprint("new", s.table.Len()), byte(100+s.table.Len()))
 }
 
-// pushPulls lets the time pass, and returns the partners.
+// pushPulls lets the time pass, and returns the peers.
 func (s *starter) pushPulls(d time.Duration) (peers []string) {
 	for until := s.now.Add(d); s.now.Before(until); {
 		s.now = s.now.Add(10 * time.Millisecond)

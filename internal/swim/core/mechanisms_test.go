@@ -24,7 +24,7 @@ func crowdedCore(n int, change func(*swim.Params)) (*Core, time.Time) {
 	return s, pass(s, now, time.Second)
 }
 
-// suspectAll gives the core an accusation of each other member.
+// suspectAll gives the core a suspect message about each other member.
 func suspectAll(s *Core, now time.Time, incarnation uint32) {
 	for _, m := range s.table.All() {
 		if m != s.self {
@@ -65,8 +65,8 @@ func countTraces(fx *swim.Effects, kind swim.TraceKind) (n int) {
 	return n
 }
 
-// A node sends one round per GossipInterval on average, however fast members join. Newcomers and other updates
-// each get a burst of Burst rounds beyond that. A round has GossipNodes packets.
+// A node sends one round per GossipInterval on average, however fast members join. New members and
+// other updates each get a burst of Burst rounds beyond that. A round has GossipNodes packets.
 func TestGossipBurstsAreBounded(t *testing.T) {
 	s, now := crowdedCore(40, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	now = pass(s, now, gossip.Burst*s.p.GossipInterval)
@@ -89,7 +89,7 @@ func TestGossipBurstsAreBounded(t *testing.T) {
 	const lasts = 10 * time.Second
 	joining := rounds(lasts, func(i int) { s.handleAlive(now, testkit.Alive(fmt.Sprint("new", i), 1, byte(i))) })
 	if most := gossip.Burst + int(lasts/s.p.GossipInterval) + 1; joining > most || joining < most-2 {
-		t.Errorf("%d rounds about newcomers in %v, want %d", joining, lasts, most)
+		t.Errorf("%d rounds about new members in %v, want %d", joining, lasts, most)
 	}
 	updating := rounds(lasts, func(int) { s.UpdateMeta(now, []byte(now.String())) })
 	if most := gossip.Burst + int(lasts/s.p.GossipInterval) + 1; updating > most || updating < most-2 {
@@ -104,8 +104,8 @@ func TestGossipBurstsAreBounded(t *testing.T) {
 	}
 }
 
-// After a burst for newcomers and a burst for other updates, the remaining updates do not wait until both budgets
-// have recovered.
+// After a burst for new members and a burst for other updates, the remaining updates do not wait
+// until both budgets have recovered.
 func TestBurstsDoNotHoldUpTheRest(t *testing.T) {
 	s, now := crowdedCore(300, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
 	now = pass(s, now, 2*gossip.Burst*s.p.GossipInterval)
@@ -134,8 +134,8 @@ func TestBurstsDoNotHoldUpTheRest(t *testing.T) {
 	}
 }
 
-// However many members are accused, a node begins one probe and at most extraProbes more
-// in an interval. (After deafness it begins probes anew, which are not counted here.)
+// However many members are suspected, a node begins one probe and at most extraProbes more in an
+// interval. (After an isolation it restarts probes, which are not counted here.)
 func TestProbesOfAnIntervalAreBounded(t *testing.T) {
 	s, now := crowdedCore(60, func(p *swim.Params) { p.PushPullInterval, p.Off = 0, swim.MechIsolation })
 	now = pass(s, now, time.Second)
@@ -146,7 +146,7 @@ func TestProbesOfAnIntervalAreBounded(t *testing.T) {
 		start = 0
 		now = observe(s, now, s.p.ProbeInterval, func(fx *swim.Effects) { start += countTraces(fx, swim.TraceProbeStart) })
 		most = max(most, start)
-		for _, m := range s.table.All() { // they refute, to be accused again
+		for _, m := range s.table.All() { // they refute, to be suspected again
 			if m != s.self {
 				s.handleAlive(now, testkit.Alive(m.Name(), uint32(i+2), byte(m.Record().Addr[3])))
 			}
@@ -158,7 +158,7 @@ func TestProbesOfAnIntervalAreBounded(t *testing.T) {
 	}
 }
 
-// The ack tells an accused member its state in one message, whether it is suspect, dead or left.
+// The ack tells a suspect its state in one message, whether it is suspect, dead or left.
 func TestAttachedStateIsOneMessage(t *testing.T) {
 	for _, state := range []swim.State{swim.Alive, swim.Suspect, swim.Dead, swim.Left} {
 		s, now := crowdedCore(2, func(p *swim.Params) { p.ProbeInterval, p.PushPullInterval = 0, 0 })
@@ -208,7 +208,7 @@ func TestFewProbeASuspectThemselves(t *testing.T) {
 	}
 	k, _, _ := s.p.SuspicionTimes(s.table.Len())
 	if mean := suspected * 2 * (k + 1) / s.table.Len(); looked < mean/2 || looked > 2*mean {
-		t.Errorf("%d of %d accusations made this node look for itself, want about %d", looked, suspected, mean)
+		t.Errorf("%d of %d suspect messages made this node probe the suspect, want about %d", looked, suspected, mean)
 	}
 }
 
@@ -261,8 +261,8 @@ func TestEvidenceIsBounded(t *testing.T) {
 	}
 }
 
-// A confirmation is sent half as often as the first accusation, unless more transmissions of that accusation
-// are left.
+// A confirmation is sent half as often as the first suspect message, unless more transmissions of
+// that suspect message are left.
 func TestConfirmationsAreQuiet(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.ProbeInterval, p.Off = time.Hour, swim.MechFollowUp|swim.MechUnverified })
 	for i := range 40 {
@@ -318,7 +318,8 @@ func TestTheGoneHaveAStandIn(t *testing.T) {
 	}
 }
 
-// Accusations are passed on only while many members fail and none refutes, and in one round of packets at most.
+// Suspect messages are passed on only while many members fail and none refutes, and in one round of
+// packets at most.
 func TestPassingOnIsBounded(t *testing.T) {
 	for _, tt := range []struct {
 		suspects int
@@ -355,7 +356,7 @@ func TestPassingOnIsBounded(t *testing.T) {
 	}
 }
 
-// X44: without a ProbeInterval a node sends no probe, not even after an accusation.
+// X44: without a ProbeInterval a node sends no probe, not even after a suspect message.
 func TestNobodyIsProbedWithoutAnInterval(t *testing.T) {
 	s, now := crowdedCore(10, func(p *swim.Params) { p.ProbeInterval, p.PauseTolerance = 0, time.Second })
 	suspectAll(s, now, 1)

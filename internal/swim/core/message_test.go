@@ -24,7 +24,8 @@ func TestDecodeAndHandleKnowTheSameTypes(t *testing.T) {
 	}
 }
 
-// A ping that ends deafness makes the probes begin anew, so the ack is not the first packet of that step.
+// A ping that ends isolation makes the probes restart, so the ack is not the first packet of that
+// step.
 func TestAckThatEndsIsolationHasTheSealingOfItsPing(t *testing.T) {
 	s, now := crowdedCore(3, nil)
 	for _, m := range s.table.All()[1:] {

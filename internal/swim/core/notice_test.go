@@ -32,7 +32,7 @@ func TestDeathAmongManyEndsAHold(t *testing.T) {
 	}
 }
 
-// Without probes, one lost ping would hide a newcomer for ever.
+// Without probes, one lost ping would hide a new member for ever.
 func TestNewcomersAreNotConfirmedWithoutProbing(t *testing.T) {
 	for interval, hidden := range map[time.Duration]bool{0: false, time.Second: true} {
 		s, now := loneCore(func(p *swim.Params) { p.ConfirmNewcomers, p.ProbeInterval = true, interval })

@@ -48,7 +48,7 @@ func TestProbesFollowTheRoundTrips(t *testing.T) {
 	setLag(s, 0)
 	p := untilProbe(s, now)
 	for _, tt := range []struct{ rtt, next, late, lasts time.Duration }{
-		{600 * ms, 1000 * ms, 900 * ms, 1800 * ms}, // an ack through a helper takes as long again
+		{600 * ms, 1000 * ms, 900 * ms, 1800 * ms}, // an indirect ack takes as long again
 		{880 * ms, 1000 * ms, 1320 * ms, 2320 * ms},
 		{1200 * ms, 2000 * ms, 1800 * ms, 2800 * ms}, // one round is left out
 		{2000 * ms, 4000 * ms, 4000 * ms, 6000 * ms}, // the node backs off
@@ -63,11 +63,12 @@ func TestProbesFollowTheRoundTrips(t *testing.T) {
 		}
 	}
 	if got := s.ackTimeout(p.member); got != 2500*ms {
-		t.Errorf("a last look would wait for %v", got)
+		t.Errorf("a final probe would wait for %v", got)
 	}
 }
 
-// An ack that comes after its probe has failed shows that all is slow, unless a helper has answered in time.
+// An ack that comes after its probe has failed shows that all is slow, unless an indirect-ping peer
+// has answered in time.
 func TestAckAfterAFailedProbeCounts(t *testing.T) {
 	for nacks, want := range []time.Duration{time.Second, 0} {
 		s, now := crowdedCore(20, func(p *swim.Params) { p.AwarenessMax = 1 })
@@ -102,8 +103,8 @@ func TestLagIsBoundedAndFadesWithoutAcks(t *testing.T) {
 	}
 }
 
-// Each pause lets the probes in flight begin anew. If each round added one, a process that is always late
-// would soon ping all members whenever it runs.
+// Each pause lets the probes in flight restart. If each round added one, a process that is always
+// late would soon ping all members whenever it runs.
 func TestProbesDoNotPileUpInALateProcess(t *testing.T) {
 	s, _ := crowdedCore(20, nil)
 	for range 30 {
@@ -219,7 +220,8 @@ func TestStarvedNodeWaitsForTheLongestSuspicion(t *testing.T) {
 	}
 }
 
-// No second copy of a verdict comes, and nobody confirms it. So the first one must count when the node has recovered.
+// No second copy of a dead message comes, and nobody confirms it. So the first one must count when
+// the node has recovered.
 func TestDeadMsgAppliesWhenStarvationEnds(t *testing.T) {
 	s, now := crowdedCore(20, nil)
 	m := s.table.Named("m0")
@@ -262,7 +264,8 @@ func TestPauseStarvesANodeWithTwoMembers(t *testing.T) {
 	}
 }
 
-// In a mass start, a node may know two members of many, so that no helper and no confirmation can correct it.
+// In a mass start, a node may know two members of many, so that no indirect ping and no
+// confirmation can correct it.
 func TestLateAcksStarveANodeThatHasJustStarted(t *testing.T) {
 	s, _ := crowdedCore(2, nil)
 	s.health.ObserveLag(s.p.ProbeTimeout)
@@ -357,7 +360,7 @@ func TestIndirectPingsThatAreSentLateGetMoreTime(t *testing.T) {
 	const ms = time.Millisecond
 	for _, tt := range []struct{ late, nacks, lasts time.Duration }{
 		{0, 0, 1000 * ms}, {50 * ms, 0, 1000 * ms}, {200 * ms, 0, 1800 * ms}, {500 * ms, 0, 3000 * ms},
-		{0, 10 * ms, 300 * ms}, {200 * ms, 10 * ms, 1300 * ms}, // the helpers are known to send nacks so soon
+		{0, 10 * ms, 300 * ms}, {200 * ms, 10 * ms, 1300 * ms}, // the indirect-ping peers are known to send nacks so soon
 	} {
 		s, now := crowdedCore(20, func(p *swim.Params) { p.AwarenessMax = 1 })
 		p := untilProbe(s, answerOthers(s, now, 2*time.Minute)) // until the ack timeout is 100 ms

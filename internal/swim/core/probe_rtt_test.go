@@ -33,7 +33,8 @@ func TestAckTimeoutStaysBetweenFloorAndProbeTimeout(t *testing.T) {
 	check("switched off", 500*time.Millisecond)
 }
 
-// When the path to a member becomes slower, this node asks helpers once, and then waits longer.
+// When the path to a member becomes slower, this node asks for indirect pings once, and then waits
+// longer.
 func TestLateAcksMakeTheAckTimeoutLonger(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleAlive(now, testkit.Alive("b", 1, 2))
@@ -43,7 +44,7 @@ func TestLateAcksMakeTheAckTimeoutLonger(t *testing.T) {
 	seq := s.LastPing()
 	now = now.Add(300 * time.Millisecond)
 	s.Expire(now) // the second ping
-	s.Expire(now) // the helpers
+	s.Expire(now) // the indirect pings
 	if !detailsOf(b).probe.indirect {
 		t.Fatal("the ack is not late")
 	}

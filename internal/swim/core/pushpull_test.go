@@ -9,8 +9,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// Updates about members that a node has learned from its join get a third of the usual transmissions. Updates about
-// later newcomers get six sevenths, and updates about the node itself get all.
+// Updates about members that a node has learned from its join get a third of the usual
+// transmissions. Updates about later new members get six sevenths, and updates about the node
+// itself get all.
 func TestJoiningIsQuiet(t *testing.T) {
 	s, now := loneCore(nil)
 	states := func(from, to int) (remote []wire.NodeState) {

@@ -19,7 +19,7 @@ import (
 func loneCore(change func(p *swim.Params)) (*Core, time.Time) {
 	p := swim.LAN()
 	p.Name = "me"
-	p.Off = swim.MechUnverified // the members that tests bring by gossip count as heard
+	p.Off = swim.MechUnverified // the members that tests bring by gossip count as verified
 	if change != nil {
 		change(&p)
 	}
@@ -163,7 +163,7 @@ func TestStaleClaimOfLifeDoesNotLast(t *testing.T) {
 	}
 }
 
-// R12 (atomix#962): accusations and deaths add no member to the table.
+// R12 (atomix#962): suspect messages and deaths add no member to the table.
 func TestSuspectMsgsMakeNobodyKnown(t *testing.T) {
 	s, now := loneCore(nil)
 	s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("x"), From: []byte("y")})
@@ -177,7 +177,7 @@ func TestSuspectMsgsMakeNobodyKnown(t *testing.T) {
 	}
 }
 
-// X31: a member without a name could neither be probed nor accused, and would stay for ever.
+// X31: a member without a name could neither be probed nor suspected, and would stay for ever.
 func TestMembersWithoutANameAreDropped(t *testing.T) {
 	s, now := loneCore(nil)
 	a := testkit.Alive("", 1, 2)
@@ -287,7 +287,7 @@ func TestNewMembersByGossipAreBounded(t *testing.T) {
 	}
 	s.handleAlive(now, testkit.Alive("late", 1, 4))
 	if s.table.Named("late") != nil {
-		t.Error("a newcomer beyond the limit was admitted")
+		t.Error("a new member beyond the limit was admitted")
 	}
 	now = now.Add(admit.NewMemberWindow)
 	s.handleAlive(now, testkit.Alive("late", 1, 4))
@@ -296,7 +296,8 @@ func TestNewMembersByGossipAreBounded(t *testing.T) {
 	}
 }
 
-// In a mass start more newcomers come than a non-member may invent. Their answers show that they are real.
+// In a mass start more new members come than a non-member may forge. Their answers show that they
+// are real.
 func TestNewMembersThatAnswerMakeRoom(t *testing.T) {
 	for _, test := range []struct{ answerEvery, want int }{
 		{0, admit.MaxNewMembers},
@@ -304,7 +305,7 @@ func TestNewMembersThatAnswerMakeRoom(t *testing.T) {
 		{1, admit.MaxNewMembers + admit.MaxEarned},
 	} {
 		s, now := loneCore(func(p *swim.Params) { p.Off = 0 })
-		now = now.Add(admit.NewMemberWindow) // a node that has just started pings no newcomer first
+		now = now.Add(admit.NewMemberWindow) // a node that has just started pings no new member first
 		var fx swim.Effects
 		for i := range 2 * (admit.MaxNewMembers + admit.MaxEarned) {
 			name := fmt.Sprint("new", i)
@@ -316,7 +317,7 @@ func TestNewMembersThatAnswerMakeRoom(t *testing.T) {
 			fx.Reset()
 		}
 		if got := s.table.Len() - 1; got != test.want {
-			t.Errorf("one in %d answers: %d newcomers, want %d", test.answerEvery, got, test.want)
+			t.Errorf("one in %d answers: %d new members, want %d", test.answerEvery, got, test.want)
 		}
 	}
 }
@@ -389,8 +390,8 @@ func TestLeaveMessagesFitIntoAPacket(t *testing.T) {
 	}
 }
 
-// Serf tells a newcomer, in the user state of its join, which events are too old for it. The newcomer would take
-// an old event for a new one if the event arrived before that state.
+// Serf tells a new member, in the user state of its join, which events are too old for it. The new
+// member would take an old event for a new one if the event arrived before that state.
 func TestNewMembersGetUserMessagesAfterTheirJoin(t *testing.T) {
 	s, now := loneCore(func(p *swim.Params) { p.UserGossip = true })
 	var fx swim.Effects
@@ -415,8 +416,8 @@ func TestNewMembersGetUserMessagesAfterTheirJoin(t *testing.T) {
 	}
 }
 
-// Quick rounds to the other members must not use up a broadcast before a newcomer may have it. A newcomer
-// that reads short records needs no such care.
+// Quick rounds to the other members must not use up a broadcast before a new member may have it. A
+// new member that reads short records needs no such care.
 func TestBroadcastsWaitForANewMember(t *testing.T) {
 	for _, flags := range []byte{0, swim.FlagShort} {
 		s, now := loneCore(func(p *swim.Params) { p.UserGossip = true })
@@ -511,6 +512,6 @@ func TestOverlappingMergesKeepTheirOrigins(t *testing.T) {
 	a := testkit.Alive("invented", 1, 9)
 	s.Merge(now, nonMember, []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: 1, Vsn: a.Vsn}})
 	if s.isVerified(now, s.table.Named("invented")) {
-		t.Error("the invented member counts as heard")
+		t.Error("the forged member counts as verified")
 	}
 }

@@ -44,7 +44,7 @@ func TestAnswerToAPingThatMayBeAReplay(t *testing.T) {
 		messages int // the ack, and then the node's record
 	}{
 		"from a member":         {func(*viewer, *swim.Message) {}, 2},
-		"from a stranger":       {func(_ *viewer, m *swim.Message) { m.Ping.SourceNode = nil }, 1},
+		"from a non-member":     {func(_ *viewer, m *swim.Message) { m.Ping.SourceNode = nil }, 1},
 		"to a node that leaves": {func(v *viewer, _ *swim.Message) { v.Leave(v.now) }, 1},
 		"to a refused node":     {func(v *viewer, _ *swim.Message) { v.self = nil }, 1},
 		"for another node":      {func(_ *viewer, m *swim.Message) { m.Ping.Node = m1 }, 0},

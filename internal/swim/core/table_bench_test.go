@@ -18,7 +18,7 @@ func BenchmarkTable(b *testing.B) {
 		for i := range n {
 			t.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprintf("member-%09d", i)}}, 1, now)
 		}
-		t.At(0) // sorts the newcomers
+		t.At(0) // sorts the new members
 		become := func(m *member, s swim.State) {
 			r := m.Record().Copy()
 			r.State = s
@@ -46,7 +46,7 @@ func BenchmarkTable(b *testing.B) {
 			now = now.Add(time.Hour)
 			c.reap(now)
 			t.Insert(r, 1, now)
-			t.At(0) // sorts the newcomers
+			t.At(0) // sorts the new members
 		})
 	}
 }

@@ -150,7 +150,7 @@ func TestOneIndirectPingPeerIsFromAThirdZone(t *testing.T) {
 	malicious[0] = "c"
 	for name, tt := range map[string]struct {
 		zones       []string
-		least, most int // of 300 probes, those with a helper in zone c
+		least, most int // of 300 probes, those with an indirect-ping peer in zone c
 	}{
 		"three zones":                    {[]string{"a", "b", "c"}, 300, 300},
 		"one member claims a third zone": {malicious, 0, 300 * (thirdZoneTries + 3) / 90},
@@ -170,7 +170,7 @@ func TestOneIndirectPingPeerIsFromAThirdZone(t *testing.T) {
 			}
 		}
 		if third < tt.least || third > tt.most {
-			t.Errorf("%s: %d probes had a helper in zone c, want %d to %d", name, third, tt.least, tt.most)
+			t.Errorf("%s: %d probes had an indirect-ping peer in zone c, want %d to %d", name, third, tt.least, tt.most)
 		}
 	}
 }
@@ -191,7 +191,7 @@ func TestZoneIsAskedOnceForEachRecord(t *testing.T) {
 		{"a suspicion", func() { s.handleSuspect(now, &wire.Suspect{Incarnation: 1, Node: []byte("m0"), From: []byte("m1")}) }, 0, 31},
 		{"a refutation", func() { s.handleAlive(now, aliveIn(0, 2, "a")) }, 0, 31},
 		{"two updates of one member", func() { s.handleAlive(now, aliveIn(1, 2, "c")); s.handleAlive(now, aliveIn(1, 3, "a")) }, 1, 32},
-		{"a newcomer", func() { s.handleAlive(now, aliveIn(90, 1, "a")) }, 1, 33},
+		{"a new member", func() { s.handleAlive(now, aliveIn(90, 1, "a")) }, 1, 33},
 		{"a leave", func() { leave("m3") }, 0, 32},
 		{"a return", func() { s.handleAlive(now, aliveIn(3, 10, "a")) }, 0, 33},
 		{"an update while the shell asks", func() {

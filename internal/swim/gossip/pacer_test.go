@@ -41,13 +41,13 @@ func TestPacer(t *testing.T) {
 				p.sent(start, interval, false, 4)
 			}
 		}, batch},
-		{"newcomers leave other updates their burst", func(p *updatePacer) {
+		{"new members leave other updates their burst", func(p *updatePacer) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}
 			p.markUrgent()
 		}, batch},
-		{"other updates delay newcomers by few intervals", func(p *updatePacer) {
+		{"other updates delay new members by few intervals", func(p *updatePacer) {
 			for range Burst {
 				p.sent(start, interval, true, 4)
 			}

@@ -139,7 +139,7 @@ func TestOldestSeedNodeGoes(t *testing.T) {
 	}
 	for i := range 2 * maxSeedNodes {
 		if kept := h.seedOf("service").had(fmt.Sprint(i)); kept != (i >= maxSeedNodes) {
-			t.Errorf("resident %d is remembered: %v", i, kept)
+			t.Errorf("seed node %d is remembered: %v", i, kept)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func TestSeedsRememberedAreBounded(t *testing.T) {
 	}
 }
 
-// Anybody can invent a member at the address of a seed that does not run yet.
+// Anybody can forge a member at the address of a seed that does not run yet.
 func TestForgedMembersEndNoSearchForASeed(t *testing.T) {
 	h, now := loneSearch()
 	h.join(now, "b", 2)
@@ -56,7 +56,8 @@ func TestForgedMembersEndNoSearchForASeed(t *testing.T) {
 	}
 }
 
-// A member is invented at the address of a seed that has not started yet, or that is a member. Then package serf is told that it has left.
+// A member is forged at the address of a seed that has not started yet, or that is a member. Then
+// package serf is told that it has left.
 func TestForgettingAForgedMemberKeepsTheSeed(t *testing.T) {
 	for _, started := range []bool{false, true} {
 		h, now := loneSearch()
@@ -71,8 +72,8 @@ func TestForgettingAForgedMemberKeepsTheSeed(t *testing.T) {
 	}
 }
 
-// If invented members could push a lost member out of the search, the sides of a partition would stay apart for
-// ever.
+// If forged members could push a lost member out of the search, the sides of a partition would stay
+// apart for ever.
 func TestForgedMembersEndNoSearchForALostOne(t *testing.T) {
 	h, now := loneSearch()
 	b := h.join(now, "b", 2)

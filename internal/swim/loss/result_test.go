@@ -8,8 +8,8 @@ import (
 
 var start = time.Unix(1_800_000_000, 0)
 
-// judged plays pings until the check has a verdict. A ping is answered (a), lost (.), lost before a refutation (r), or
-// gets not even a nack (?). All streams fail.
+// judged plays pings until the check has a result. A ping is answered (a), lost (.), lost before a
+// refutation (r), or gets not even a nack (?). All streams fail.
 func judged(k kind, pause time.Duration, pings string, edit func(*check)) checkResult {
 	c := &check{kind: k, since: start, wait: 625 * time.Millisecond, streamsFailed: failedStreams}
 	if edit != nil {
@@ -56,7 +56,7 @@ func TestResults(t *testing.T) {
 		{"silent for 10 s", measurement, slow, n(".......r", 5) + "....", nil, undecided},
 		{"silent for 12 s", measurement, slow, n(".......r", 6) + "....", nil, lossy},
 		{"silent without a refutation", measurement, slow, n(".", 81), nil, notLossy},
-		{"helpers do not answer", measurement, quick, n("?", 30), nil, notLossy},
+		{"indirect-ping peers do not answer", measurement, quick, n("?", 30), nil, notLossy},
 		{"a quarter of them does not", measurement, quick, n("?...?..a", 30), nil, undecided},
 		{"streams work", measurement, quick, ".", func(c *check) { c.streamsFailed, c.streamsAnswered = 0, 5 }, notLossy},
 		{"half of the streams work", measurement, quick, sick, func(c *check) { c.streamsAnswered = 4 }, undecided},
@@ -80,7 +80,7 @@ func TestResults(t *testing.T) {
 		{"the same over streams", streamRecovery, time.Second, n("a", 21) + n(".", 17), nil, lossy},
 	} {
 		if got := judged(tt.kind, tt.pause, tt.pings, tt.edit); got != tt.want {
-			t.Errorf("%s: verdict %d, want %d", tt.name, got, tt.want)
+			t.Errorf("%s: result %d, want %d", tt.name, got, tt.want)
 		}
 	}
 }
@@ -93,6 +93,6 @@ func TestConfirmationRemembersThatTheMemberRuns(t *testing.T) {
 		c.pings = append(c.pings, ping{sent: start, via: "helper", nacked: true})
 	}
 	if got := c.result(start.Add(time.Second), time.Second); got != lossy {
-		t.Errorf("verdict %d, want %d", got, lossy)
+		t.Errorf("result %d, want %d", got, lossy)
 	}
 }

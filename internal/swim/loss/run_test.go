@@ -223,7 +223,7 @@ func TestLeastEvidenceForAResult(t *testing.T) {
 		{recovery, s, 23 * s, n("a", 21), undecided},
 	} {
 		if got := settledCheck(tt.kind, tt.sent, tt.pings).result(start.Add(tt.now), s); got != tt.want {
-			t.Errorf("%+v: verdict %d", tt, got)
+			t.Errorf("%+v: result %d", tt, got)
 		}
 	}
 }

@@ -38,8 +38,8 @@ func (t *Table) become(m *Member, s swim.State) {
 	t.Set(m, n, time.Unix(0, 0))
 }
 
-// TestPickNeverFindsTooFew is R21: small clusters found fewer helpers than
-// they had. The test tries every size, fan-out and number of ineligible members.
+// TestPickNeverFindsTooFew is R21: small clusters found fewer indirect-ping peers than they had.
+// The test tries every size, fan-out and number of ineligible members.
 func TestPickNeverFindsTooFew(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for n := 1; n <= 40; n++ {
@@ -105,7 +105,7 @@ func TestByRankIsInOrder(t *testing.T) {
 			table.removeIf(func(*Member) bool { return rng.IntN(10) == 0 })
 		}
 		if rng.IntN(3) == 0 {
-			continue // so that byRank later gets the newcomers of several steps at once
+			continue // so that byRank later gets the new members of several steps at once
 		}
 		want := slices.SortedFunc(slices.Values(table.all), func(a, b *Member) int {
 			return cmp.Compare(RankOf(a.node.Name), RankOf(b.node.Name))

@@ -12,8 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-// Under load, large metadata is offered and requested. So gossip keeps up with changes that it could
-// not carry otherwise.
+// During high churn, large metadata is offered and requested. So gossip keeps up with changes that
+// it could not carry otherwise.
 func TestClusterAgreesOnLargeMetadataThatKeepsChanging(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)

@@ -157,9 +157,9 @@ func (c *cluster) settle(d time.Duration) {
 	synctest.Wait()
 }
 
-// calm returns how long a test checks that nothing changes after updates have spread. The time is shorter for 64
-// members, because a minute of them takes a second of processor time. It is always longer than the 30 s for which
-// nodes remember dead and left members.
+// calm returns how long a test checks that nothing changes after updates have spread. The time is
+// shorter for 64 members, because a minute of them takes a second of CPU time. It is always longer
+// than the 30 s for which nodes remember dead and left members.
 func (c *cluster) calm() time.Duration {
 	if len(c.members) > 32 {
 		return 40 * time.Second

@@ -31,7 +31,7 @@ func TestClusterCrashIsDetectedInTime(t *testing.T) {
 		t.Logf("%d members: suspected after %v, dead after %v, known to all after %v",
 			n, suspected.Sub(crashed), first.Sub(crashed), time.Since(crashed))
 
-		// No other member is accused, and the dead one does not return.
+		// No other member is suspected, and the dead one does not return.
 		c.settle(c.calm())
 		c.all(n - 1)
 		c.told(victim.name, "join fail")
@@ -56,8 +56,8 @@ func TestClusterSuspicionIsRefuted(t *testing.T) {
 	}
 }
 
-// A member that was suspended until it was declared dead returns without help from the
-// program, because it learns of the accusation and refutes it.
+// A member that was suspended until it was declared dead returns without help from the program,
+// because it learns of the suspect message and refutes it.
 func TestClusterSuspendedMemberComesBack(t *testing.T) {
 	for _, n := range []int{2, 8} {
 		t.Run(fmt.Sprintf("%d members", n), func(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// A member that receives nothing believes that all others have failed, and can still tell
-// them so. They must not believe it.
+// A member that receives nothing assumes that all others have failed, and can still tell them so.
+// They must not accept it.
 func TestClusterIsolatedMemberConvincesNobody(t *testing.T) {
 	inCluster(t, 8, nil, func(t *testing.T, c *cluster) {
 		isolated := c.remove(7)
@@ -21,10 +21,10 @@ func TestClusterIsolatedMemberConvincesNobody(t *testing.T) {
 			for _, other := range c.members {
 				m.told(t, other.name, "join")
 			}
-			// The deaf member does not answer, so it is declared dead. Its refutations still
+			// The isolated member does not answer, so it is declared dead. Its refutations still
 			// arrive, but must not make it come and go for ever.
 			if got := len(m.events.About(isolated.name)); got > 4 {
-				t.Errorf("%s was told %d events about the deaf member: %v", m.name, got, m.events.About(isolated.name))
+				t.Errorf("%s was told %d events about the isolated member: %v", m.name, got, m.events.About(isolated.name))
 			}
 		}
 		c.network.Heal()

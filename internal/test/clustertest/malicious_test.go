@@ -21,7 +21,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
-// The liars in this file also use the packets that reach them. The liars in signed_test.go only send.
+// The malicious members in this file also use the packets that reach them. The malicious members in
+// signed_test.go only send.
 
 // listener is a Transport that calls hear with each message, before its node gets the packet.
 type listener struct {
@@ -85,8 +86,8 @@ type recording struct {
 	leaveMessage wire.Dead
 }
 
-// recordALife lets a liar drive the incarnation of m01 ahead of the clock, and record what m01 signs until it
-// leaves. It returns when all have forgotten m01.
+// recordALife lets a malicious member drive the incarnation of m01 ahead of the clock, and record
+// what m01 signs until it leaves. It returns when all have forgotten m01.
 func (c *cluster) recordALife() (l *malicious, old *member, records []wire.Alive, leaveMessage wire.Dead) {
 	var r recording
 	l = c.startListeningMalicious(func(_ *listener, in *swim.Message) {
@@ -158,8 +159,8 @@ func TestReplayOfAFormerProcessHasNoEffect(t *testing.T) {
 	}
 }
 
-// The second process has the same key and a later start. The first process still runs, so the members must not
-// take its records for a recording.
+// The second process has the same key and a later start. The first process still runs, so the
+// members must not take its records for a replay.
 func TestNameReturnsToAnOwnerWithTheSameKey(t *testing.T) {
 	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
 		owner := c.remove(3)
@@ -215,7 +216,7 @@ func TestLostMaliciousMemberGetsFewChecks(t *testing.T) {
 				conn.Close()
 				answer, streams = table, streams+1
 			case <-end:
-				t.Fatal("nobody looks for the liar")
+				t.Fatal("nobody looks for the malicious member")
 			}
 		}
 		c.settle(time.Second)
@@ -225,7 +226,7 @@ func TestLostMaliciousMemberGetsFewChecks(t *testing.T) {
 	})
 }
 
-// The liar fills the gossip with accusations, and leaves and returns all the time.
+// The malicious member fills the gossip with suspect messages, and leaves and returns all the time.
 func TestMaliciousMemberCausesNoMassJoin(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
@@ -252,8 +253,8 @@ func TestMaliciousMemberCausesNoMassJoin(t *testing.T) {
 	})
 }
 
-// Programs end when they are told that their name is taken. So a liar must not cause a conflict, even if it runs a
-// process that answers pings under the name of a member.
+// Programs end when they are told that their name is taken. So a malicious member must not cause a
+// conflict, even if it runs a process that answers pings under the name of a member.
 func TestConflictNeedsACertificate(t *testing.T) {
 	var told conflicts
 	inCluster(t, 3, func(conf *memberlist.Config) {
@@ -289,7 +290,8 @@ func TestCopyOfAnIdentityLearnsThatItsNameIsTaken(t *testing.T) {
 	})
 }
 
-// The member has crashed and come back at another address, and the liar has got the old one.
+// The member has crashed and come back at another address, and the malicious member has got the old
+// one.
 func TestMaliciousMemberAtAFormerAddressGetsNoName(t *testing.T) {
 	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
 		l := c.startMalicious()
@@ -308,12 +310,13 @@ func TestMaliciousMemberAtAFormerAddressGetsNoName(t *testing.T) {
 	})
 }
 
-// Acks are not signed. With five members the liar is one of the three helpers of every probe.
+// Acks are not signed. With five members the malicious member is one of the three indirect-ping
+// peers of every probe.
 func TestForgedIndirectAcksHideACrashOnlyInASmallCluster(t *testing.T) {
 	edit := func(conf *memberlist.Config) {
 		authorityRequired.edit(conf)
 		if conf.Name == "liar" {
-			conf.ProbeInterval = 0 // it accuses nobody
+			conf.ProbeInterval = 0 // it suspects nobody
 		}
 	}
 	for n, hidden := range map[int]bool{5: true, 8: false} {
@@ -336,8 +339,8 @@ func TestForgedIndirectAcksHideACrashOnlyInASmallCluster(t *testing.T) {
 	}
 }
 
-// Nodes keep nothing of a member that they have forgotten, so a recording brings it back. It then fails again and
-// again, and the nodes hold its next process down.
+// Nodes keep nothing of a member that they have forgotten, so a replay brings it back. It then
+// fails again and again, and the nodes hold its next process down.
 func TestReplayOfAForgottenMemberDelaysItsReturn(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l, old, records, _ := c.recordALife()
@@ -354,8 +357,8 @@ func TestReplayOfAForgottenMemberDelaysItsReturn(t *testing.T) {
 	})
 }
 
-// With a forged witness, a forged verdict takes effect after ProbeTimeout. The liar then gets the name, unless
-// names need a certificate.
+// With a forged witness, a forged dead message takes effect after ProbeTimeout. The malicious
+// member then gets the name, unless names need a certificate.
 func TestMaliciousMemberRemovesAMemberThatPauses(t *testing.T) {
 	eachTrust(t, 4, func(t *testing.T, c *cluster, tr trust) {
 		l, victim := c.startMalicious(), c.remove(1)
@@ -376,7 +379,8 @@ func TestMaliciousMemberRemovesAMemberThatPauses(t *testing.T) {
 	})
 }
 
-// The liar replays the records of the former process one after the other, so that this process seems to refute.
+// The malicious member replays the records of the former process one after the other, so that this
+// process seems to refute.
 func TestReplayOfAForgottenMemberKeepsNoSuccessorOut(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l, old, records, _ := c.recordALife()

@@ -99,7 +99,7 @@ func TestFormerOwnerGetsItsNameBack(t *testing.T) {
 		for range 5 * 60 * 10 {
 			c.settle(100 * time.Millisecond)
 			if s := owner.Status(); s.NameTakenBy != "" {
-				t.Fatalf("the owner believes that its name belongs to %s", s.NameTakenBy)
+				t.Fatalf("the owner assumes that its name belongs to %s", s.NameTakenBy)
 			}
 		}
 		c.keeps(owner.name, address)

@@ -177,7 +177,8 @@ func TestFaultIsNamedEverywhereAndClears(t *testing.T) {
 			})
 		}
 	}
-	// Members choose the partner of a push/pull at random. None chooses m0 in this time in one run of 10⁹.
+	// Members choose the peer of a push/pull at random. None chooses m0 in this time in one run of
+	// 10⁹.
 	const nextInbound = 10 * time.Minute
 	for _, tt := range []struct {
 		name, code string

@@ -27,7 +27,7 @@ import (
 // them, without any fault.
 const joinTime = 15 * time.Second
 
-// oldUpdateTime returns for how long a fault that is over can still cause a wrong verdict.
+// oldUpdateTime returns for how long a fault that is over can still cause a false death.
 func (w *world) oldUpdateTime() time.Duration {
 	_, longest := suspicionBounds(len(w.nodes))
 	return 4*longest + 40*time.Second
@@ -61,8 +61,8 @@ func (w *world) wellTogether(p, q *process, now time.Time) (lasts time.Duration,
 	return lasts, lasts > joinTime
 }
 
-// overtaken reports whether a rival may have had the name of p lately, so that p is no member. That is possible if
-// the rival started first, or ran while a fault troubled p. w.mu is held.
+// overtaken reports whether a rival may have had the name of p recently, so that p is no member.
+// That is possible if the rival started first, or ran while a fault troubled p. w.mu is held.
 func (w *world) overtaken(p *process) bool {
 	r := p.node.rival
 	return r != nil && (r.ended.IsZero() || time.Since(r.ended) < w.oldUpdateTime()) &&

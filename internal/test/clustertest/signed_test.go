@@ -217,7 +217,8 @@ func TestMaliciousMemberCannotHideACrash(t *testing.T) {
 	})
 }
 
-// The liar is a member, and invents members at its own address. It has a certificate only for its own name.
+// The malicious member forges members at its own address. It has a certificate only for its own
+// name.
 func TestAuthorityKeepsForgedMembersOut(t *testing.T) {
 	inCluster(t, 5, authorityRequired.edit, func(t *testing.T, c *cluster) {
 		l := c.startMalicious()
@@ -246,7 +247,7 @@ func TestMaliciousMemberCannotGiveAMemberAKey(t *testing.T) {
 		l.say(signedAs(recordOf(victim, 1000, ""), &memberlist.Identity{Key: own}, own))
 		for _, m := range c.members {
 			if _, ok := m.MemberKey("old"); ok {
-				t.Errorf("%s has taken the liar's key", m.name)
+				t.Errorf("%s has taken the malicious member's key", m.name)
 			}
 		}
 		c.network.Resume("old")

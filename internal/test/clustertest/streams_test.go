@@ -304,7 +304,7 @@ func TestIdleConnsStayOpenAfterAnEmptyRead(t *testing.T) {
 		before := network.Stats().Dials
 		time.Sleep(3 * time.Minute)
 		if after := network.Stats().Dials; before < 2 || after != before {
-			t.Errorf("%d dials for the join and the wires, and %d more since", before, after-before)
+			t.Errorf("%d dials for the join and the idle connections, and %d more since", before, after-before)
 		}
 	})
 }
@@ -369,7 +369,7 @@ func (s *oneMessageStream) Write(b []byte) (int, error) {
 	return s.Conn.Write(b)
 }
 
-// Above 32 members a push/pull is a comparison, which takes several messages on one stream.
+// Above 32 members a push/pull is a delta sync, which takes several messages on one stream.
 func TestMissedUpdateArrivesOnStreamsOfOneMessage(t *testing.T) {
 	testkit.Slow(t)
 	synctest.Test(t, func(t *testing.T) {

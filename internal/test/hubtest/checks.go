@@ -240,7 +240,7 @@ func LastWords(c *Cluster) {
 	}
 }
 
-// Restart checks that wires do not take a Shutdown for a crash.
+// Restart checks that idle connections do not take a Shutdown for a crash.
 func Restart(c *Cluster) {
 	c.Grow(5, c.Authority.Config)
 	c.Members[4].Shutdown()

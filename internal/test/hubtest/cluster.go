@@ -19,7 +19,7 @@ import (
 // Open makes the transport under test. It must use VerifyName.
 type Open func(*Socket, *tls.Config) memberlist.NodeAwareTransport
 
-// Cluster has members with wires, in virtual time.
+// Cluster has members with idle connections, in virtual time.
 type Cluster struct {
 	*testing.T
 	Open      Open

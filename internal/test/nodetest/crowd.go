@@ -72,7 +72,7 @@ type BusySeed struct {
 	Seed, Member *memberlist.Memberlist
 	Users        [2]UserDelegate
 	newcomers    int
-	Selection    memberlist.NodeSelectionDelegate // of the next newcomers
+	Selection    memberlist.NodeSelectionDelegate // of the next new members
 }
 
 func NewBusySeed(t *testing.T) *BusySeed {
@@ -91,7 +91,8 @@ func NewBusySeed(t *testing.T) *BusySeed {
 	return w
 }
 
-// Join starts a newcomer. It returns the calls of the newcomer's delegates and of the seed's, and the newcomer's log.
+// Join starts a new member. It returns the calls of the new member's delegates and of the seed's,
+// and the new member's log.
 func (w *BusySeed) Join() (own, seeds []string, log string) {
 	w.T.Helper()
 	w.newcomers++

@@ -35,7 +35,7 @@ func TestSlowStepLeavesNoOldHealthScore(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		if later := a.GetHealthScore(); raised != 1 || later != 0 {
-			t.Errorf("the score is %d after the accusation and %d a minute later, want 1 and 0", raised, later)
+			t.Errorf("the score is %d after the suspect message and %d a minute later, want 1 and 0", raised, later)
 		}
 	})
 }

@@ -154,7 +154,7 @@ func TestSubscriptionBeginsWithTheMembersAndMissesNothing(t *testing.T) {
 		d.SetMeta("new")
 		b.UpdateNode(time.Minute)
 		b.Leave(time.Minute)
-		time.Sleep(time.Minute) // until a believes the leave message
+		time.Sleep(time.Minute) // until a accepts the leave message
 		a.Leave(time.Minute)
 		a.Shutdown()
 		synctest.Wait()

@@ -23,7 +23,7 @@ import (
 // Within hostileRecovery after the attack it must answer all peers again.
 const (
 	hostileLasts   = time.Second // the least duration of an attack
-	hostileSamples = 20          // the least number of pings, and of accusations, during an attack
+	hostileSamples = 20          // the fewest pings, and suspect messages, in an attack
 
 	// hostileMemory is how many bytes an attack may add to the heap of the test process,
 	// which holds the attacker and all six nodes.
@@ -89,13 +89,13 @@ func TestFloodsCauseNoFalseDeath(t *testing.T) {
 			cancel()
 			attack.Wait()
 			runtime.ReadMemStats(&after)
-			t.Logf("%.1f MB/s in packets for %.1f s; %.1f s on processors and %.1f s waiting for them; %d of %d pings answered and %d of %d accusations refuted meanwhile; heap %+d MB",
+			t.Logf("%.1f MB/s in packets for %.1f s; %.1f s on CPUs and %.1f s waiting for them; %d of %d pings answered and %d of %d suspect messages refuted meanwhile; heap %+d MB",
 				float64(sent.Load())/1e6/lasted.Seconds(), lasted.Seconds(), used.Seconds(), waited.Seconds(), answered, asked, refuted, suspect, (int64(after.HeapAlloc)-int64(before.HeapAlloc))>>20)
 			// Under the race detector the node is ten times slower, but the kernel is
 			// not, so packets are lost before the node reads them.
 			if !testkit.RaceEnabled {
 				if refuted < suspect/4 {
-					t.Errorf("%d of %d accusations were refuted", refuted, suspect)
+					t.Errorf("%d of %d suspect messages were refuted", refuted, suspect)
 				}
 				if answered < asked/2 { // R72
 					t.Errorf("%d of %d pings were answered", answered, asked)
@@ -180,7 +180,7 @@ func pacedFlood(bytesPerSecond float64, packet []byte) func(context.Context, *ne
 		defer conn.Close()
 		tick := time.NewTicker(time.Millisecond)
 		defer tick.Stop()
-		// If the process waits longer for a processor than it runs, the flood shrinks in that ratio.
+		// If the process waits longer for a CPU than it runs, the flood shrinks in that ratio.
 		// Otherwise the test would measure the machine.
 		began, used, waited := time.Now(), testkit.CPUTime(), testkit.WaitedForCPU()
 		for share, measured := 1.0, began; ctx.Err() == nil; <-tick.C {

@@ -127,8 +127,8 @@ func fuzzRecord(name string, incarnation uint32) wire.Alive {
 	return signedBy(a, fuzzIdentity(name))
 }
 
-// signedInputs returns messages for a certified node, as packets and as a push/pull: an update,
-// a newcomer, the node's own record and a leave message.
+// signedInputs returns messages for a certified node, as packets and as a push/pull: an update, a
+// new member, the node's own record and a leave message.
 func signedInputs() (packets [][]byte, pushPull []byte) {
 	pushPull = wire.PushPullHeader{Nodes: 3, Join: true}.Append(nil)
 	for _, name := range []string{"b", "d", "a"} {
@@ -260,8 +260,8 @@ func FuzzPacketPath(f *testing.F) {
 			if messages, room := privateField(r, "messages").Int(), privateField(r, "room").Int(); messages > packetMessages+1 || room < 0 {
 				t.Errorf("%d messages, %d bytes of room", messages, room)
 			}
-			// The node answers packetPings pings. Each dead message may cause a last ping to
-			// one of the two members.
+			// The node answers packetPings pings. Each dead message may cause a final probe of one
+			// of the two members.
 			if n := len(tap.Take()); n > 2*packetPings+4 {
 				t.Errorf("%d packets sent for one", n)
 			}
@@ -282,7 +282,7 @@ func checkFuzzed(t *testing.T, m *memberlist.Memberlist, most int) {
 			t.Errorf("%d members, at most %d", n, most)
 		}
 		if self := s.Self(); self == nil || self.State != memberlist.StateAlive {
-			t.Error("the node believes itself gone")
+			t.Error("the node lists itself as gone")
 		}
 		for n := range s.Members {
 			if ConfigOf(m).Identity == nil || n.Name == "a" {
@@ -301,9 +301,9 @@ func checkFuzzed(t *testing.T, m *memberlist.Memberlist, most int) {
 	})
 }
 
-// FuzzStreamPath gives the input to a node as an incoming stream, in segments of any
-// size: as it is, and as the message of a frame of every kind. The node must not panic or
-// hang, must release all places, and must keep its table consistent.
+// FuzzStreamPath gives the input to a node as an incoming stream, in segments of any size: as it
+// is, and as the message of a frame of every kind. The node must not panic or hang, must release
+// all slots, and must keep its table consistent.
 func FuzzStreamPath(f *testing.F) {
 	for way := range fuzzWraps {
 		f.Add(byte(way), byte(0), []byte("\x12\x81\xaaUserMsgLen\x02\x00m")) // a message of the channel
@@ -335,7 +335,7 @@ func FuzzStreamPath(f *testing.F) {
 				return privateField(PartOf[stream.Streams](m), "limits", name, "taken").Len()
 			}
 			if large, pushPulls := taken("large"), taken("pushPulls"); large != 0 || pushPulls != 0 {
-				t.Errorf("%d places taken, %d push/pulls", large, pushPulls)
+				t.Errorf("%d slots taken, %d push/pulls", large, pushPulls)
 			}
 			if conn.wrote > wire.MaxDecompressed {
 				t.Errorf("answered %d bytes", conn.wrote)

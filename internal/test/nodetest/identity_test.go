@@ -36,8 +36,9 @@ func asked(tap *TapTransport, name string) (seq uint32) {
 	return seq
 }
 
-// A liar can guess one sequence number of 32 bits, because a packet holds a thousand acks, and the liar can
-// make the node ask all members at once. So only two answers in a row change a key.
+// A malicious member can guess one sequence number of 32 bits, because a packet holds a thousand
+// acks, and the malicious member can make the node ask all members at once. So only two answers in
+// a row change a key.
 func TestOneGuessedAckChangesNoKey(t *testing.T) {
 	forged := SignedRecord("friend", 2, &memberlist.Identity{Key: OwnKey(3)})
 	for name, answer := range map[string][]byte{"another key": forged.Append(nil)[1:], "no key": nil} {
@@ -70,7 +71,8 @@ func TestOneGuessedAckChangesNoKey(t *testing.T) {
 	}
 }
 
-// The liar uses up the node's limits for checks of signatures and for inquiries. The node still asks the suspect.
+// The malicious member uses up the node's limits for checks of signatures and for inquiries. The
+// node still asks the suspect.
 func TestFloodOfQuestionsHidesNoRefutation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)
@@ -122,8 +124,9 @@ func TestNewMemberIsAskedAboutItsLeaveMessage(t *testing.T) {
 	})
 }
 
-// A liar can drive a member's incarnation up to the limit that the member's own clock sets. If that clock is
-// ahead, the member's refutations are above this node's limit. They count anyway, because they are signed.
+// A malicious member can drive a member's incarnation up to the limit that the member's own clock
+// sets. If that clock is ahead, the member's refutations are above this node's limit. They count
+// anyway, because they are signed.
 func TestSignedRecordsNeedNoRightClock(t *testing.T) {
 	for name, identity := range map[string]func(t *testing.T, name string, key ed25519.PrivateKey) *memberlist.Identity{
 		"Require": func(_ *testing.T, _ string, key ed25519.PrivateKey) *memberlist.Identity {
@@ -156,7 +159,8 @@ func TestSignedRecordsNeedNoRightClock(t *testing.T) {
 	}
 }
 
-// The liar's record arrives first. It has the member's true key and a late start, but no signature.
+// The malicious member's record arrives first. It has the member's true key and a late start, but
+// no signature.
 func TestUnsignedStartIsNotAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, tap, id := startFirstUse(t)

@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// askForIdleConn sends friend's request for a wire, and returns the type of the answer.
+// askForIdleConn sends friend's request for an idle connection, and returns the type of the answer.
 func askForIdleConn(t *testing.T, m *memberlist.Memberlist, tap *TapTransport) wire.Type {
 	near, far := net.Pipe()
 	t.Cleanup(func() { near.Close() })
@@ -46,5 +46,6 @@ func TestIdleConnOfANonMemberIsRefusedAndNoneHoldsUpShutdown(t *testing.T) {
 	})
 }
 
-// closeNotificationTimeout is how long Shutdown tries to send a close notification on a wire.
+// closeNotificationTimeout is how long Shutdown tries to send a close notification on an idle
+// connection.
 const closeNotificationTimeout = 100 * time.Millisecond

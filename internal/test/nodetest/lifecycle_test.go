@@ -413,7 +413,7 @@ func TestNoNumberIsTooLarge(t *testing.T) {
 				time.Sleep(time.Minute)
 				want := others
 				if f.Name == "ProbeTimeout" {
-					want++ // b stays, because a's last ping to it never times out
+					want++ // b stays, because a's final probe of it never times out
 				}
 				if n := a.NumMembers(); n != want {
 					t.Errorf("%d members, want %d", n, want)

@@ -215,8 +215,7 @@ func TestDecompressionInASecondIsBounded(t *testing.T) {
 	})
 }
 
-// A forger can invent members and declare them dead. The node pings each of them over a
-// stream.
+// An attacker can forge members and declare them dead. The node pings each of them over a stream.
 func TestStreamPingsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, tap := TapConfig("a")
@@ -235,7 +234,7 @@ func TestStreamPingsAreBounded(t *testing.T) {
 			name := fmt.Sprint(i)
 			Tell(m, testkit.Alive(name, 1, 9), dead(name, 1))
 		}
-		time.Sleep(11 * time.Second) // longer than any verdict waits
+		time.Sleep(11 * time.Second) // longer than any dead message waits
 		if n := most.Load(); n != maxStreamPings {
 			t.Errorf("%d at a time", n)
 		}
@@ -289,7 +288,7 @@ func TestSilentStreamsEndAndDoNotBlockOthers(t *testing.T) {
 	})
 }
 
-// X25: a host without the key sends halves of large frames. It gets two places at most, and loses
+// X25: a host without the key sends halves of large frames. It gets two slots at most, and loses
 // them to a member that keeps sending.
 func TestHalfFramesHoldUpNobody(t *testing.T) {
 	for _, hosts := range []int{1, 10} {
@@ -357,7 +356,7 @@ func TestOneHostMayHaveAllPushPulls(t *testing.T) {
 				t.Cleanup(func() { near.Close() })
 				tap.Streams <- SourceConn{far, host(i)}
 				near.Write(wire.PushPullHeader{Join: true}.Append(nil))
-				kind := make([]byte, 1) // the rest stays unread, so the place stays taken
+				kind := make([]byte, 1) // the rest stays unread, so the slot stays taken
 				near.Read(kind)
 				if wire.Type(kind[0]) == wire.TypePushPull {
 					n++
@@ -396,8 +395,8 @@ func hostileCluster(t *testing.T) (m *memberlist.Memberlist, peers []*memberlist
 }
 
 // recovers reports whether the node answers every peer and lists it as alive within
-// hostileRecovery. Time in which the process waited for a processor does not count, up to
-// a minute in all.
+// hostileRecovery. Time in which the process waited for a CPU does not count, up to a minute in
+// all.
 func recovers(m *memberlist.Memberlist, peers []*memberlist.Memberlist) (why string, ok bool) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()

@@ -47,7 +47,7 @@ var differs = map[string]struct {
 	"mp_src_addr_3_bytes":          {"no address: the ack goes where the ping came from", []string{"packet sent to @127.0.0.1:9: 0282a75061796c6f6164c0a55365714e6f2a"}},
 	"mp_bool_fix0":                 {"pings are relayed to members only", nil},
 	"mp_bool_fix1":                 {"pings are relayed to members only", nil},
-	"suspect_self_max_incarnation": {"there is no higher incarnation to refute with, and 0 would never be believed", nil},
+	"suspect_self_max_incarnation": {"there is no higher incarnation to refute with, and 0 would never be accepted", nil},
 	"alive_conflict_16_byte_form": {"both forms are one address", []string{
 		`node table: "node-b": [state=alive inc=5 addr=c0000207 port=7946 meta= vsn=1,5,2,0,0,0] -> ` +
 			`[state=alive inc=6 addr=00000000000000000000ffffc0000207 port=7946 meta= vsn=1,5,2,0,0,0]`}},
@@ -80,12 +80,12 @@ var differs = map[string]struct {
 // alsoSends lists the inputs after which this node sends one packet more than the
 // incumbent.
 var alsoSends = map[string]string{
-	// The node tells the member of the accusation, so that the member can refute it.
+	// The node tells the member of the suspect message, so that the member can refute it.
 	"s_pp_dead_known": "packet sent to node-b@192.0.2.7:7946: 0c7031d5d60383a446726f6da66e6f64652d61ab496e6361726e6174696f6e05a44e6f6465a66e6f64652d62",
 }
 
 // asksFirst lists the inputs that send a leave message in the name of a member. This node sends the
-// leave message to that member, and believes the leave message a moment later.
+// leave message to that member, and accepts the leave message a moment later.
 var asksFirst = []string{"dead_leave", "s_pp_left_known"}
 
 func TestForeignBytesHaveTheEffectOfTheReference(t *testing.T) {

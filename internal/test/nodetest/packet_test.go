@@ -324,7 +324,7 @@ func TestMessagesKeepTheirPlaceAmongEvents(t *testing.T) {
 				for _, parts := range test.packets {
 					tap.Packets <- PacketOf(wire.AppendCompound(nil, parts))
 					if wire.Type(parts[0][0]) == wire.TypeDead {
-						time.Sleep(time.Second) // until the leave message is believed
+						time.Sleep(time.Second) // until the leave message is accepted
 					}
 				}
 				time.Sleep(time.Minute + time.Second) // all must be delivered by then

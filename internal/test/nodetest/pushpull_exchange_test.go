@@ -63,8 +63,8 @@ func (f stateFunc) GetBroadcasts(int, int) [][]byte { return nil }
 
 func (f stateFunc) MergeRemoteState([]byte, bool) {}
 
-// The seed may send user data to the newcomer before the newcomer has merged the seed's state. The data
-// waits briefly, because Serf's ignoreOld needs that state first.
+// The seed may send user data to the new member before the new member has merged the seed's state.
+// The data waits briefly, because Serf's ignoreOld needs that state first.
 func TestUserDataWaitsBrieflyForTheFirstJoin(t *testing.T) {
 	for delay, want := range map[time.Duration]int{50 * time.Millisecond: 0, time.Second: 2} {
 		synctest.Test(t, func(t *testing.T) {

@@ -62,7 +62,7 @@ func TestReferralKeepsToNodeSelection(t *testing.T) {
 	}{
 		"the seed selects the member":  {only("b"), 1002},
 		"the seed selects another one": {only("member-1"), 1007},
-		"the newcomer selects":         {func(w *nodetest.BusySeed) { w.Selection = new(selectNone) }, 1007},
+		"the new member selects":       {func(w *nodetest.BusySeed) { w.Selection = new(selectNone) }, 1007},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := nodetest.NewBusySeed(t)

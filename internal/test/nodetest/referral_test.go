@@ -23,7 +23,7 @@ func TestBusySeedRefersJoiningNodes(t *testing.T) {
 			own, seeds, _ := w.Join()
 			if !slices.Equal(own, []string{"LocalState true", fmt.Sprint("NotifyMerge ", want), "MergeRemoteState 00"}) ||
 				!slices.Equal(seeds, []string{"LocalState true", "NotifyMerge 1", "MergeRemoteState 09"}) {
-				t.Errorf("newcomer %d: %q, seed: %q", i, own, seeds)
+				t.Errorf("new member %d: %q, seed: %q", i, own, seeds)
 			}
 		}
 	})
@@ -39,8 +39,8 @@ func (t beforeDial) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	return t.MockTransport.DialAddressTimeout(a, timeout)
 }
 
-// The seed sends a message to a newcomer while the newcomer waits for the table. A slow delegate of the
-// newcomer delays the message no longer than it does without a referral.
+// The seed sends a message to a new member while the new member waits for the table. A slow
+// delegate of the new member delays the message no longer than it does without a referral.
 func TestUserDataWaitsForAReferral(t *testing.T) {
 	for merging, want := range map[time.Duration][]string{
 		50 * time.Millisecond: {"MergeRemoteState", "NotifyMsg"},

@@ -46,7 +46,7 @@ func TestSealPolicyChangesWhileNodesRun(t *testing.T) {
 			for _, m := range nodes {
 				name := m.LocalNode().Name
 				if m.NumMembers() != 3 || strings.Contains(lines[name].Text(), "Refuting a ") {
-					t.Errorf("with %v, %s has %d members or was accused", p, name, m.NumMembers())
+					t.Errorf("with %v, %s has %d members or was suspected", p, name, m.NumMembers())
 				}
 			}
 			after := key.Usage()

@@ -226,7 +226,7 @@ func TestRestartForgetsNoPacket(t *testing.T) {
 			b.Receives(proof)
 			WantReasons(t, sink, "replay")
 			if b.Messages() > 0 {
-				t.Errorf("with a proof that took %v the recording was used", delay)
+				t.Errorf("with a proof that took %v the replay was used", delay)
 			}
 			b.Receives(a.Packet(t))
 			if b.Messages() != 1 {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// CPUTime returns the processor time that this process has used. Unlike wall time it does
-// not depend on what other processes do.
+// CPUTime returns the CPU time that this process has used. Unlike wall time it does not depend on
+// what other processes do.
 func CPUTime() time.Duration {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {

@@ -38,8 +38,8 @@ func waitForGoroutines(timeout time.Duration) string {
 // Goroutines returns the stacks of all goroutines that run code of package memberlist or of
 // its parts in internal/shell, without the caller and those that run a test. It is empty if there are none.
 //
-// A goroutine that has reported its end may still have to return. So Goroutines yields
-// the processor and looks again, up to a thousand times.
+// A goroutine that has reported its end may still have to return. So Goroutines yields the CPU and
+// looks again, up to a thousand times.
 func Goroutines() (stacks string) {
 	buf := make([]byte, 1<<20)
 	for range 1000 {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// WaitedForCPU returns how long the threads of this process have waited for a free
-// processor, all together. It is zero if the kernel does not count this.
+// WaitedForCPU returns how long the threads of this process have waited for a free CPU, all
+// together. It is zero if the kernel does not count this.
 func WaitedForCPU() (sum time.Duration) {
 	threads, _ := filepath.Glob("/proc/self/task/*/schedstat")
 	for _, name := range threads {

@@ -20,7 +20,8 @@ func among(members int) *story {
 	return s
 }
 
-// send offers events of 55 bytes at that rate, and returns how many were taken. The first lanes take all that waits.
+// send offers events of 55 bytes at that rate, and returns how many were taken. The first
+// forwarding queues take all that waits.
 func (s *story) send(perSecond int, lasts time.Duration, queues int) (taken int) {
 	for end := s.now.Add(lasts); s.now.Before(end); s.now = s.now.Add(time.Second / time.Duration(perSecond)) {
 		if s.SendEvent(s.now, message.Event{Name: []byte("deploy"), Payload: make([]byte, 16)}) {
@@ -77,7 +78,7 @@ func TestForwardingQueueThatStandsStillEndsAfterTheFlood(t *testing.T) {
 	s.send(1000, time.Second, transmit.ForwardQueues-1)
 	s.do("wait", "", 120)
 	if drops := s.Take().Drops; len(drops) != 1 || drops[0].Count != 1000 || s.Backlog().ForwardBytes != [transmit.ForwardQueues]int{} {
-		t.Errorf("drops = %+v, backlog = %+v; want one drop of 1000 events, and empty lanes", drops, s.Backlog())
+		t.Errorf("drops = %+v, backlog = %+v; want one drop of 1000 events, and empty forwarding queues", drops, s.Backlog())
 	}
 }
 
@@ -87,7 +88,7 @@ func TestRoundsCarryEventsOnlyIfMostForwardingQueuesDoNot(t *testing.T) {
 		s.send(1000, time.Second, queues)
 		s.send(1000, time.Millisecond, 0)
 		if got := s.Broadcasts(s.now, messageOverhead, s.p.PacketSize); len(got) > 0 != want {
-			t.Errorf("with %d lanes, a round has %d events", queues, len(got))
+			t.Errorf("with %d forwarding queues, a round has %d events", queues, len(got))
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
-// flooded returns a node in a flood, whose lanes are empty.
+// flooded returns a node in a flood, whose forwarding queues are empty.
 func flooded() *story {
 	s := among(100)
 	s.send(1000, time.Second, transmit.ForwardQueues)

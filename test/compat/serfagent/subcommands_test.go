@@ -24,7 +24,7 @@ var verbsLink = sync.OnceValues(func() (string, error) {
 	return link, os.Link(command, link)
 })
 
-// caller runs verbs with one command, whose variables name one agent.
+// caller runs subcommands with one command, whose variables name one agent.
 type caller struct {
 	t            *testing.T
 	command, rpc string
@@ -73,7 +73,8 @@ func (c caller) expect(line, want string) {
 	}
 }
 
-// watch starts a verb that runs for long. The returned function reads its output up to a line that contains a text.
+// watch starts a subcommand that runs for long. The returned function reads its output up to a line
+// that contains a text.
 func (c caller) watch(words ...string) (until func(text string)) {
 	p := c.process(words...)
 	out, err := p.StdoutPipe()

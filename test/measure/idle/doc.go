@@ -7,6 +7,7 @@
 //
 // With the flag -pods it measures the memory of the agents after that many members have joined and left.
 //
-// The package has nothing but tests, which run only on Linux and with -members or -pods. They need a machine that
-// does nothing else: starved clusters of v0.7.0 and Serf declare members dead, and then use every processor.
+// The package has nothing but tests, which run only on Linux and with -members or -pods. They need
+// a machine that does nothing else: starved clusters of v0.7.0 and Serf declare members dead, and
+// then use every CPU.
 package idle

@@ -1,5 +1,6 @@
-// Package overload measures how 120 members get through a start with little processor time. The members share one
-// process, have DefaultLANConfig and sockets on 127.0.0.1, and all join the first member at once.
+// Package overload measures how 120 members get through a start with little CPU time. The members
+// share one process, have DefaultLANConfig and sockets on 127.0.0.1, and all join the first member
+// at once.
 //
 // The test starts its own binary once for each cluster, and caps that child with SIGSTOP and SIGCONT.
 // Unlike a container's quota, the signals cost the child some of its time.

@@ -25,7 +25,7 @@ var never = math.Inf(1)
 
 // record is what a child did. Times are in seconds since the first Create.
 type record struct {
-	used   []float64 // the processor time until each whole second
+	used   []float64 // the CPU time until each whole second
 	capped []float64 // the same for the time that the cap allowed
 	joined float64   // when the last Join returned
 	known  float64   // since when all know all

@@ -115,7 +115,7 @@ func TestOwnersTable(t *testing.T) {
 }
 
 func (l lookups) printRow(size int) (one, three time.Duration) {
-	const keyCount = 1 << 16 // too many for the processor to learn their branches
+	const keyCount = 1 << 16 // too many for the CPU to learn their branches
 	keys := texts("user/", keyCount)
 	var threeCell, changeCell string
 	one = median(func(i int) { l.one(keys[i%keyCount]) })

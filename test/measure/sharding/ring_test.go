@@ -119,8 +119,8 @@ func ofCkit(create func() shard.Sharder) sharder {
 	}
 }
 
-// TestSharderTable prints the costs of ring and of the sharders of grafana/ckit. A lookup includes hashing the key, and
-// a change builds the table anew.
+// TestSharderTable prints the costs of ring and of the sharders of grafana/ckit. A lookup includes
+// hashing the key, and a change rebuilds the table.
 func TestSharderTable(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("needs -runs")

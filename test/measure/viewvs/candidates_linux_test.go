@@ -111,7 +111,7 @@ func runEtcdCandidate(server string) error {
 		if err := post(server+"/v3/lease/keepalive", lease/3, granted, &renewed); err != nil {
 			log.Print(err) // the servers have no leader
 		} else if renewed.Result != nil && renewed.Result.TTL == "" {
-			return syscall.Exec(os.Args[0], os.Args, nil) // the lease has ended, so the candidate begins anew
+			return syscall.Exec(os.Args[0], os.Args, nil) // the lease has ended, so the candidate starts again
 		}
 	}
 }

@@ -64,7 +64,7 @@ func TestBesideEtcd(t *testing.T) {
 	)
 	run := func(name string, f func(*testing.T)) {
 		clusters.Go(func() { t.Run(name, f) })
-		time.Sleep(300 * time.Millisecond) // starts need the processors
+		time.Sleep(300 * time.Millisecond) // starts need the CPUs
 	}
 	run("etcd idle", func(t *testing.T) { theirCost = idleEtcd(t) })
 	run("view idle", func(t *testing.T) { ourCost = idleCost(t, startView(t)) })

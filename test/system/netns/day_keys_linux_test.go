@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// dayKeys is the output of the verb keys.
+// dayKeys is the output of the subcommand keys.
 type dayKeys struct {
 	Keys     []struct{ ID string } // the primary key first
 	Problems map[string]string     // by member
@@ -77,7 +77,7 @@ func (d *day) restartAndWait(r dayRestart) {
 	d.awaitWhole()
 }
 
-// keys runs the verb on some server. key is a key or its id.
+// keys runs the subcommand on some server. key is a key or its id.
 func (d *day) keys(action, key string) (all dayKeys, err error) {
 	s := d.one()
 	d.say("keys %s on %s", action, s.name())

@@ -32,7 +32,8 @@ type dayLimits struct {
 }
 
 var (
-	// An update about an end takes a second. The longest wait is that for a verdict that came too early, 3 s.
+	// An update about an end takes a second. The longest wait is that for a dead message that came
+	// too early, 3 s.
 	dayPromised = dayLimits{whole: 30 * time.Second, update: 5 * time.Second}
 
 	// The short form shares its machine with compilers. A split that lasts exceeds these limits too.
@@ -136,7 +137,7 @@ func init() {
 
 // short does one operation of each kind. Outages come first, because after a restart one report is excused.
 func (d *day) short() string {
-	const pause = 3 * time.Second // for new wires, and for a verdict that they cause
+	const pause = 3 * time.Second // for new idle connections, and a death that they cause
 	plain, nothing := d.servers[3], func() {}
 	d.startAll((*dayServer).addr) // an address that has answered is not tried eagerly, as a name after dayYouth
 	d.rest(pause)

@@ -91,7 +91,8 @@ type dayKills struct {
 
 // mayKill reports whether FlapHold cannot hide the member after one more kill, and if so counts
 // that kill. A death adds a point at most, points halve in five minutes, and a member with more
-// than 2.2 is hidden. Verdicts that are up to 30 s late make 2.07 of the 2 that are allowed here.
+// than 2.2 is hidden. Dead messages that are up to 30 s late make 2.07 of the 2 that are allowed
+// here.
 func (d *day) mayKill(s *dayServer) bool {
 	k := d.kills[s]
 	penalty := 1 + k.penalty*math.Exp2(-(d.slept-k.at).Minutes()/5)

@@ -294,8 +294,8 @@ func (d *daySite) awaitEnd(p *dayProcess) {
 	}
 }
 
-// missingInLists asks each agent for the list that the verb members prints. It returns the first
-// member that is not there as it should be, or "".
+// missingInLists asks each agent for the list that the subcommand members prints. It returns the
+// first member that is not there as it should be, or "".
 func (d *daySite) missingInLists() string {
 	for _, on := range d.servers {
 		list, err := on.members()

@@ -94,7 +94,7 @@ func (k *killSeries) add(took time.Duration) {
 }
 
 // measureKills adds a time to each series. It starts all clusters first and then kills in one after
-// the other, so that the processors are idle at each kill.
+// the other, so that the CPUs are idle at each kill.
 func measureKills(t *testing.T, series []*killSeries) {
 	var victims []*site
 	for _, k := range series {
@@ -135,7 +135,8 @@ func TestKillTimes(t *testing.T) {
 	}
 }
 
-// Wires between this library and the release tell of a kill, whichever of the two is killed.
+// Idle connections between this library and the release tell of a kill, whichever of the two is
+// killed.
 func TestKillInMixedCluster(t *testing.T) {
 	if *mode != modeFull {
 		t.Skip("not one of the quick ones")
@@ -147,7 +148,7 @@ func TestKillInMixedCluster(t *testing.T) {
 		nw.awaitWires(nw.hosts)
 		took := s.knownAfter(killMember(s))
 		if took >= shortestSuspicion {
-			t.Errorf("all know after %v, which is no sooner than without wires", took)
+			t.Errorf("all know after %v, which is no sooner than without idle connections", took)
 		}
 		nw.none(nw.log.since(0, "failed", nw.others(s.host)))
 		return round(took).String()

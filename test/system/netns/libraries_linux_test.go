@@ -17,8 +17,8 @@ type library string
 const (
 	ours      library = "ours"
 	original  library = "v0.7.0"
-	release   library = "7efac4d" // a released commit, which takes the end of any wire for evidence
-	smallMark library = "b868bd8" // a released commit, which marks its wires with a segment size of 500
+	release   library = "7efac4d" // a released commit, which takes the end of any idle connection for evidence
+	smallMark library = "b868bd8" // a released commit, which marks its idle connections with a segment size of 500
 )
 
 // path is beside the agent, so that the tests find it inside their namespaces.
@@ -55,8 +55,9 @@ var mixedLineups = []lineup{
 	{"7efac4d-among-ours", release, ours, ours},
 }
 
-// settleTime lets members that know each other open their wires: one in each second, and one more
-// attempt. Tests cannot count the wires instead, because the number depends on the deployment.
+// settleTime lets members that know each other open their idle connections: one in each second, and
+// one more attempt. Tests cannot count the idle connections instead, because the number depends on
+// the deployment.
 const settleTime = 4 * time.Second
 
 // clustersStarting limits how many clusters start at the same time, because many starts would stall

@@ -15,19 +15,19 @@ func smallSegments(sizes string) deployment {
 	}
 }
 
-// Wires open wherever they lead from process to process, and nowhere else. A member with all its wires is
-// known to be dead before a suspicion could end.
+// Idle connections open wherever they lead from process to process, and nowhere else. A member with
+// all its idle connections is known to be dead before a suspicion could end.
 func TestMarks(t *testing.T) {
 	all := []lineup{only(ours)}
 	if *mode == modeFull {
 		all = append(all, lineup{"ours-among-b868bd8", ours, smallMark, smallMark}, lineup{"b868bd8-among-ours", smallMark, ours, ours})
 	}
-	rows := newComparison(t, "wires of a member, and the time until all know of its kill", all)
+	rows := newComparison(t, "idle connections of a member, and the time until all know of its kill", all)
 	for _, c := range []struct {
 		name         string
 		quick        bool
 		deploy       deployment
-		wires, mixed int // among this library, and if one end of each wire is b868bd8
+		wires, mixed int // among this library, and if one end of each idle connection is b868bd8
 	}{
 		{"host", false, onHost, 4, 4},
 		{"mss500", true, smallSegments("1-500"), 4, 2}, // the published rule against "SACK Panic"
@@ -51,7 +51,7 @@ func TestMarks(t *testing.T) {
 			s.awaitLastingStreams(want)
 			took := s.knownAfter(killMember(s))
 			if *mode == modeFull && want > 0 && took >= shortestSuspicion { // the quick form runs on busy machines
-				t.Errorf("all know after %v, which is no sooner than without wires", took)
+				t.Errorf("all know after %v, which is no sooner than without idle connections", took)
 			}
 			nw.none(nw.log.since(0, "failed", nw.others(s.host)))
 			return fmt.Sprintf("%d, %v", want, round(took))
@@ -72,7 +72,7 @@ func (s *site) awaitLastingStreams(n int) {
 		}
 		before = open
 		if time.Now().After(deadline) {
-			s.net.t.Fatalf("%s has %d wires, want %d", s.name(), open, n)
+			s.net.t.Fatalf("%s has %d idle connections, want %d", s.name(), open, n)
 		}
 	}
 }

@@ -123,7 +123,8 @@ func (o outage) run(t *testing.T, l lineup) (seen string) {
 	return seen
 }
 
-// The old process of a reloaded haproxy ends with its last stream, so no wire may lead through it.
+// The old process of a reloaded haproxy ends with its last stream, so no idle connection may lead
+// through it.
 func TestProxyReload(t *testing.T) {
 	rows := newComparison(t, "reload of haproxy: its old process", lineups())
 	reload := func(name string, deploy deployment) {
@@ -134,7 +135,7 @@ func TestProxyReload(t *testing.T) {
 			seen := "ends"
 			select {
 			case <-s.relay.(*haproxy).reload():
-			case <-time.After(joinTime): // twice the time that a stream other than a wire may last
+			case <-time.After(joinTime): // twice the time that a stream other than an idle connection may last
 				seen = "stays"
 			}
 			if l == only(ours) {

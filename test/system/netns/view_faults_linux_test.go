@@ -78,8 +78,8 @@ func (g *viewGroup) restartMost() {
 	undo()
 }
 
-// storm lets each fault begin during the one before it, and waits for nothing. So faults meet elections,
-// changes of the committee, and leases that are about to end.
+// storm lets each fault begin during the one before it, and waits for nothing. So faults meet
+// elections, changes of the voter set, and leases that are about to end.
 func (g *viewGroup) storm(faults int) {
 	kinds := []viewFault{viewKill, viewKill, viewStop, viewStop, viewPartition, viewPartition, viewDeaf, viewMute}
 	var victims []*host

@@ -112,7 +112,7 @@ func (g *viewGroup) awaitWork() {
 
 func (g *viewGroup) awaitWhole() {
 	since := monotonic()
-	g.await("a place, a seat and a lease for each member", func() (any, bool) {
+	g.await("membership, a vote and a lease for each member", func() (any, bool) {
 		lacks := ""
 		for _, process := range g.processes {
 			if s := g.store.lastStatus(process); s.Call < since || s.View != "" {

@@ -185,7 +185,8 @@ func (w *world) checkFlush(r *replica, from string) {
 	}
 }
 
-// wasOutOfReach reports whether a replica was lately cut off for more than seconds, or took long to join.
+// wasOutOfReach reports whether a replica was recently cut off for more than seconds, or took long
+// to join.
 func (w *world) wasOutOfReach(r *replica) bool {
 	since, end := w.now()-w.problemTime(), min(r.ended, w.now())
 	var outage time.Duration

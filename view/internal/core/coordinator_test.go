@@ -165,7 +165,7 @@ func TestNewViewClearsOnlyItsNewMembers(t *testing.T) {
 	g.co.log.machine.Apply(&state.Entry{Change: &state.Change{Joined: []*state.Member{g.p["x"].record}}})
 	g.co.applied(g.s)
 	if !g.p["b"].reportedGone || g.p["x"].reportedGone {
-		t.Errorf("accused: old member %v, new member %v; want true, false", g.p["b"].reportedGone, g.p["x"].reportedGone)
+		t.Errorf("reported gone: old member %v, new member %v; want true, false", g.p["b"].reportedGone, g.p["x"].reportedGone)
 	}
 	if g.co.viewAt != g.now {
 		t.Errorf("viewAt = %v, want the time of the new view, %v", g.co.viewAt, g.now)
@@ -262,7 +262,7 @@ func TestHowManyDrainingKeysAreAnnounced(t *testing.T) {
 	})
 }
 
-// nextVoters returns the names for which reseat proposes seats, or to whom it hands over.
+// nextVoters returns the names that reconfigureVoters proposes as voters, or to whom it hands over.
 func (g *group) nextVoters() (names string) {
 	g.co.reconfigureVoters()
 	if heir := g.co.raft.BasicStatus().LeadTransferee; heir != 0 {
@@ -288,8 +288,8 @@ func TestWhoBecomesAVoter(t *testing.T) {
 	outcomes(t, asItIs, (*group).nextVoters, map[string]when{
 		"": {
 			"all is well": asItIs, "all leave": depart("abcde"), "a leaving voter completes three": depart("bde"),
-			"a voter is late":                   func(g *group) { g.p["b"].renewedAt = 0 },
-			"too few answer to fill five seats": func(g *group) { g.s.Voters, g.p["e"].renewedAt = 5, 0 },
+			"a voter is late":                    func(g *group) { g.p["b"].renewedAt = 0 },
+			"too few answer to have five voters": func(g *group) { g.s.Voters, g.p["e"].renewedAt = 5, 0 },
 		},
 		"acd": {
 			"an unfit voter":          func(g *group) { g.p["b"].unfit = true },
@@ -388,7 +388,7 @@ func TestCoordinatorHandsOverWhenItsHeartbeatsBeginToGetLost(t *testing.T) {
 		ticks(g, tc.before, tc.before)
 		ticks(g, tc.byB, tc.byC)
 		if heir := g.co.raft.BasicStatus().LeadTransferee; heir != tc.heir || g.co.silenceLimit() != tc.leases*testLease {
-			t.Errorf("%+v: hands over to seat %d, and expels after %v", tc, heir, g.co.silenceLimit())
+			t.Errorf("%+v: hands over to voter %d, and expels after %v", tc, heir, g.co.silenceLimit())
 		}
 		g.now += testLease
 		if limit := g.co.silenceLimit(); limit != testLease {
@@ -490,7 +490,7 @@ func TestCoordinatorProposesOneEntryAtATimeAndOnlyWithAMajority(t *testing.T) {
 		g.voter.drain()
 		return g.co.log.unapplied()
 	}, map[uint64]when{
-		1: {"the end of the wait": asItIs, "a seat comes first": depart("b")},
+		1: {"the end of the wait": asItIs, "a new voter comes first": depart("b")},
 		0: {
 			"a view is being prepared": (*group).addApplicant,
 			"no majority":              func(g *group) { g.co.confirmedAt -= testLease },

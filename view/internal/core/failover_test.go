@@ -78,7 +78,7 @@ func TestFailover(t *testing.T) {
 				}
 				w.startAll(n)
 				w.within(lease, "their return", w.whole)
-				w.sleep(max(second, began+6100*ms-w.now) + w.upTo(second)) // until memberlist's last verdict
+				w.sleep(max(second, began+6100*ms-w.now) + w.upTo(second)) // until memberlist declares the last one dead
 				for _, h := range w.hosts {
 					clear(h.crashes) // the next fault may hit the same name, and is no crash loop
 				}
@@ -181,7 +181,7 @@ func TestBadPathsChangeNoView(t *testing.T) {
 		}, 0},
 		{"a false death of each member", func(w *world, round int) { w.falseDeath(w.hosts[round]) }, 0},
 		{"pauses of 1.5 s", func(w *world, round int) { w.hosts[round].frozen = w.now + 1500*ms }, 0},
-		{"two are deaf for half of the time", func(w *world, round int) {
+		{"two receive nothing for half of the time", func(w *world, round int) {
 			w.cuts[[2]string{"", name(30)}], w.cuts[[2]string{"", name(31)}] = round%2 == 0, round%2 == 0
 		}, 4},
 	} {

@@ -211,12 +211,12 @@ func TestWhatPassesAWrite(t *testing.T) {
 	outcomes(t, beginWrite, passing, map[string]when{
 		" renewal grant state MsgHeartbeat MsgHeartbeatResp": {"no change": asItIs, "a view": apply(state.Change{Left: []uint64{5}})},
 		" renewal grant MsgHeartbeat MsgHeartbeatResp": {
-			"fewer seats":   apply(state.Change{VoterSet: []state.Voter{{ID: 1, Disk: 1}}}),
+			"fewer voters":  apply(state.Change{VoterSet: []state.Voter{{ID: 1, Disk: 1}}}),
 			"an empty view": apply(state.Change{Left: []uint64{1, 2, 3, 4, 5}}),
 		},
 		" renewal MsgHeartbeatResp": {
 			"a term":                   func(g *group) { g.gate.stored.term-- },
-			"a seat":                   func(g *group) { g.voter.id++ },
+			"a new voter":              func(g *group) { g.voter.id++ },
 			"an entry committed alone": func(g *group) { g.gate.stored.last-- },
 			"a view that raises":       apply(state.Change{Offset: 1}),
 			"a view with a longer lease": func(g *group) {
@@ -319,7 +319,7 @@ func TestBadDisksInRandomSchedules(t *testing.T) {
 	}
 }
 
-// The State without the seat waits for that write, so all members lack the newest revision.
+// The State without the voter waits for that write, so all members lack the newest revision.
 func TestDrainingMemberKeepsItsLeaseWhileADismissalIsWritten(t *testing.T) {
 	testkit.Long(t)
 	site{}.try(t, 0, func(r *trial) {

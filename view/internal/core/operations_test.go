@@ -150,7 +150,8 @@ func TestIslandsBecomeOneGroup(t *testing.T) {
 	})
 }
 
-// One member remembers a committee whose voters all come back empty on its side. But the group has moved on.
+// One member remembers a voter set whose voters all come back empty on its side. But the group has
+// moved on.
 func TestMemoryOfALargerGroupPreventsAFounding(t *testing.T) {
 	w := newWorld(t, 1, 3).boot(9)
 	witness, voters := w.where(isPlain)[0], w.where(isVoter)

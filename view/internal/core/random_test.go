@@ -253,7 +253,8 @@ func TestCheckerNoticesBrokenRules(t *testing.T) {
 	}
 }
 
-// A voter restarts empty beside one that has missed a view. If it took its old seat, the two would decide that view again.
+// A voter restarts empty beside one that has missed a view. If it took its old voter ID, the two
+// would decide that view again.
 func TestVoterNeedsItsState(t *testing.T) {
 	for _, broken := range []bool{false, true} {
 		w := newWorld(t, 1, 3).boot(3)
@@ -269,7 +270,7 @@ func TestVoterNeedsItsState(t *testing.T) {
 		w.start(2)
 		w.sleep(time.Minute)
 		if broken != (w.breaches[twoViews] > 0) {
-			t.Errorf("with the old seat: %v; breaches: %v", broken, w.breaches)
+			t.Errorf("with the old voter ID: %v; breaches: %v", broken, w.breaches)
 		}
 	}
 }

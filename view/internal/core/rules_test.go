@@ -80,7 +80,8 @@ func TestRosterRulesOutASecondGroup(t *testing.T) {
 	}
 }
 
-// coordinatorOfTwo returns a coordinator whose two members have seats, and have just renewed their leases.
+// coordinatorOfTwo returns a coordinator whose two members are voters, and have just renewed their
+// leases.
 func coordinatorOfTwo() *coordinator {
 	c := &coordinator{node: &node{now: origin}, log: new(raftLog)}
 	s := new(state.State)
@@ -95,12 +96,12 @@ func coordinatorOfTwo() *coordinator {
 
 func TestWhatKeepsTheRulesFromSwitching(t *testing.T) {
 	for name, change := range map[string]func(*coordinator, *process){
-		"an old member":     func(_ *coordinator, p *process) { p.old = true },
-		"an unheard member": func(_ *coordinator, p *process) { p.renewedAt = 0 },
-		"an old voter":      func(c *coordinator, _ *process) { c.processes[0].old = true },
-		"a silent voter":    func(c *coordinator, _ *process) { c.processes[0].renewedAt -= testLease },
-		"an unknown voter":  func(c *coordinator, _ *process) { c.processes[0].record = nil },
-		"a change of seats": func(c *coordinator, _ *process) { c.state().Outgoing = c.state().VoterSet },
+		"an old member":      func(_ *coordinator, p *process) { p.old = true },
+		"a silent member":    func(_ *coordinator, p *process) { p.renewedAt = 0 },
+		"an old voter":       func(c *coordinator, _ *process) { c.processes[0].old = true },
+		"a silent voter":     func(c *coordinator, _ *process) { c.processes[0].renewedAt -= testLease },
+		"an unknown voter":   func(c *coordinator, _ *process) { c.processes[0].record = nil },
+		"a change of voters": func(c *coordinator, _ *process) { c.state().Outgoing = c.state().VoterSet },
 	} {
 		c, members := coordinatorOfTwo(), []*process{{renewedAt: origin}}
 		before := c.maySwitch(members)

@@ -449,7 +449,7 @@ func (w *world) dump() string {
 		fmt.Fprintf(&b, "%v %s %s epoch %d rev %d view %d of %d settled %d size %d %v/%d %q", w.now, s.Name, s.Role, s.Epoch%1e9, h.summary.Rev,
 			s.Number, s.Members, h.member.settled.View, h.summary.Size, s.Voters, len(h.summary.Outgoing), s.NoLease)
 		if v := h.voter; v != nil {
-			fmt.Fprintf(&b, " | seat %d %v rev %d+%d of %v", v.id, v.raft.BasicStatus().RaftState, v.state().Rev, v.log.unapplied(), v.log.conf)
+			fmt.Fprintf(&b, " | voter %d %v rev %d+%d of %v", v.id, v.raft.BasicStatus().RaftState, v.state().Rev, v.log.unapplied(), v.log.conf)
 		}
 		b.WriteByte('\n')
 	}

@@ -45,7 +45,7 @@ func TestTimesKeepAHealthyGroupStable(t *testing.T) {
 		healthySilence := renewInterval(lease) + readInterval(lease)
 		firstRetry := renewInterval(lease) + retryInterval(lease)
 		return []relation{
-			{"a healthy member can get a seat", healthySilence, candidateSilence(lease)},
+			{"a healthy member can become a voter", healthySilence, candidateSilence(lease)},
 			{"one lost renewal causes no doubt", firstRetry, lateSilence(lease)},
 			{"one lost renewal causes no quick retries", firstRetry, short(lease) - lowLease(lease)},
 			{"quick retries begin before jobs are cancelled", stopTime(lease) + retryInterval(lease), lowLease(lease)},

@@ -25,11 +25,11 @@ func (g *group) followB() { g.receiveRaft(encodeRaft(pb.MsgHeartbeat, 2, 1, 3)) 
 
 func TestMalformedRaftMessageIsDropped(t *testing.T) {
 	for name, b := range map[string][]byte{
-		"a broken end":       append(encodeRaft(pb.MsgHeartbeat, 2, 1, 3), 0xff),
-		"no sender":          encodeRaft(pb.MsgHeartbeat, 0, 1, 3),
-		"no recipient":       encodeRaft(pb.MsgHeartbeat, 2, 0, 3),
-		"no term":            encodeRaft(pb.MsgHeartbeat, 2, 1, 0),
-		"an impossible seat": encodeRaft(pb.MsgHeartbeat, 2, math.MaxUint64, 3),
+		"a broken end":        append(encodeRaft(pb.MsgHeartbeat, 2, 1, 3), 0xff),
+		"no sender":           encodeRaft(pb.MsgHeartbeat, 0, 1, 3),
+		"no recipient":        encodeRaft(pb.MsgHeartbeat, 2, 0, 3),
+		"no term":             encodeRaft(pb.MsgHeartbeat, 2, 1, 0),
+		"an impossible voter": encodeRaft(pb.MsgHeartbeat, 2, math.MaxUint64, 3),
 	} {
 		g := newGroup("abc")
 		g.receiveRaft(b)
@@ -45,7 +45,7 @@ func TestVoterDoesNotAnswerForItsFormerID(t *testing.T) {
 		g.voter = newVoter(&g.node, 4, emptyLog())
 		g.receiveRaft(encodeRaft(pb.MsgVote, 2, voterID, 3))
 		if got := g.takeRecipients(); got != want {
-			t.Errorf("a request to seat %d: answers to %q, want %q", voterID, got, want)
+			t.Errorf("a request to voter %d: answers to %q, want %q", voterID, got, want)
 		}
 	}
 }

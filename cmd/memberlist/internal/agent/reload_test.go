@@ -104,7 +104,7 @@ func TestReloadTakesOnlySafeStepsOfTheSealPolicy(t *testing.T) {
 	})
 }
 
-// The verb keys tells the operator to append a key to the key file, or to put the key first.
+// The subcommand keys tells the operator to append a key to the key file, or to put the key first.
 // Such an edit must still work after the agent has rewritten the file.
 func TestKeyFileKeepsItsForm(t *testing.T) {
 	old, next, third := strings.Repeat("0a", 16), strings.Repeat("0b", 16), strings.Repeat("0c", 16)

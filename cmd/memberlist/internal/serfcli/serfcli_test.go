@@ -12,7 +12,8 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// These tests have the replies that a real agent does not give at will. test/compat/serfagent compares the verbs with Serf's.
+// These tests have the replies that a real agent does not give at will. test/compat/serfagent
+// compares the subcommands with Serf's.
 
 // replies are what a scripted agent sends for each command: headers, which are error texts, and bodies.
 type replies map[string][]any

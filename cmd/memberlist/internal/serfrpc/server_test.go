@@ -233,7 +233,7 @@ func TestLimitsOfClientsAndQueriesAreLogged(t *testing.T) {
 				t.Fatalf("want %d warnings in %q", want, &logged)
 			}
 		}
-		dial(t.Context(), t, s) // takes no client's place
+		dial(t.Context(), t, s) // takes no client's slot
 		var p *peer
 		for i := range 1024 {
 			p = login(t.Context(), t, s)

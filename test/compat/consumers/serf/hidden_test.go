@@ -44,7 +44,7 @@ func TestHiddenMemberIsNotSentAsLeft(t *testing.T) {
 		defer theirs.Shutdown()
 		for range 120 {
 			if got := statusAt(theirs, "x"); got != serf.StatusAlive {
-				t.Fatalf("Serf believes that x is %v", got)
+				t.Fatalf("Serf assumes that x is %v", got)
 			}
 			time.Sleep(time.Second)
 		}

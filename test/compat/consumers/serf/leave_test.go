@@ -34,7 +34,7 @@ func TestLeaveSoonAfterTheJoinIsNoFailure(t *testing.T) {
 				states[m.Name] = m.Status
 			}
 			if states["b"] != serf.StatusLeft {
-				t.Errorf("b has left %v after the join, and a believes %v", after, states)
+				t.Errorf("b has left %v after the join, and a lists it as %v", after, states)
 			}
 		})
 	}
