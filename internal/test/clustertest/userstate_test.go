@@ -24,8 +24,9 @@ func (s *stateCounter) MergeRemoteState(_ []byte, join bool) {
 	}
 }
 
-// Joins cause further push/pulls: a second one, those after updates from non-members, and with identities those of a storm.
-// As with v0.7.0, the user state travels only in the join itself, and then once in a PushPullInterval.
+// Joins cause further push/pulls: a second one, those after updates from non-members, and with
+// identities those of a mass join. As with v0.7.0, the user state travels only in the join itself,
+// and then once in a PushPullInterval.
 func TestUserStateTravelsNoMoreOftenThanInTheOriginal(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)

@@ -127,8 +127,8 @@ func pingUntil(enough func(asked int) bool, from, m *memberlist.Memberlist) (ask
 	return asked, answered
 }
 
-// accuseUntil sends m accusations against itself without a pause, and counts how many m
-// refutes within 200 ms.
+// accuseUntil sends m suspect messages about itself without a pause, and counts how many m refutes
+// within 200 ms.
 func accuseUntil(enough func(suspect int) bool, m *memberlist.Memberlist, addr *net.TCPAddr) (suspect, refuted int) {
 	conn, err := net.Dial("udp", addr.String())
 	if err != nil {
