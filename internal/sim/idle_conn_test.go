@@ -15,6 +15,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// This file tests fast crash detection in clusters: the crash-detection connections (Config.Wires),
+// the witnesses, and preemptive refutation.
+
 // untilAllKnow ends the processes of some nodes at once, and returns how long it takes until every
 // survivor has reported them all.
 func (c *Cluster) untilAllKnow(t *testing.T, end func(*Cluster, *Node), victims []*Node) (took time.Duration) {

@@ -228,6 +228,7 @@ func TestFloodOfGossipRemovesNoNewMember(t *testing.T) {
 	}
 }
 
+// One member alone cannot cause degraded local health at another.
 func TestOneMemberMakesNobodyDoubtful(t *testing.T) {
 	for name, attack := range map[string]func(c *Cluster){
 		"suspect messages in the names of others": func(c *Cluster) {

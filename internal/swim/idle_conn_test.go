@@ -2,6 +2,8 @@ package swim
 
 import "testing"
 
+// This file tests how crash-detection connections (Config.Wires) are opened.
+
 func TestOnlyAnEarlierReleaseIsAskedAgainForAnIdleConn(t *testing.T) {
 	for path := PathUnchecked; path <= PathProxied; path++ {
 		if got := path.Answer(); PathOfAnswer(got) != path || MayHaveMissedMark(got) {

@@ -26,6 +26,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// This file tests the crash-detection connections (Config.Wires) of whole nodes.
+
 // tcpProxy passes streams on to a node, as a sidecar does.
 type tcpProxy struct {
 	net.Listener

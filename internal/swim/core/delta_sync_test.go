@@ -15,6 +15,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// This file tests the delta sync (the manual's anti-entropy sync) between cores.
+
 // viewer is a core that neither probes nor gossips, in a cluster of members m0, m1 and so on.
 type viewer struct {
 	*Core

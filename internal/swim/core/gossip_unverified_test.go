@@ -8,6 +8,9 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
+// This file tests the gossip to a member that is not yet verified. The script
+// testdata/protocol/unverified.txt tests its probes.
+
 // A new member gets a ping in place of its first gossip, so its ack must bring that gossip, also if
 // only the Delegate has something to send.
 func TestVerifiedMemberGetsTheBroadcastsThatWaited(t *testing.T) {

@@ -59,10 +59,10 @@ func (c *Core) checkIsolation(now time.Time, p *probe) bool {
 	return isolated && c.health.WithinIsolationTimeout(now)
 }
 
-// refutePreemptively raises and announces the incarnation of a node that receives nothing. Such a
-// node cannot learn that it is suspected, but its own packets may still arrive. Refuting anyway
-// keeps it a member through a short one-way fault. Each probe round calls this function, because
-// waiting for the next failed probe would take seconds.
+// refutePreemptively raises and announces the incarnation of a node that receives nothing: a
+// preemptive refutation. Such a node cannot learn that it is suspected, but its own packets may
+// still arrive. Refuting anyway keeps it a member through a short one-way fault. Each probe round
+// calls this function, because waiting for the next failed probe would take seconds.
 func (c *Core) refutePreemptively(now time.Time) {
 	if c.self == nil || c.leaving || !c.health.PreemptiveRefuteDue(now, c.own.announced) {
 		return

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// This file tests local isolation, as does the script testdata/protocol/isolation.txt. The script
+// doubtful.txt tests degraded local health.
+
 // X7: a node that receives a message only now and then delays the end of a suspicion. Each delay is
 // as long as the node was isolated, and their sum has a limit.
 func TestIsolatedNodeExtendsASuspicionWithinBounds(t *testing.T) {

@@ -40,8 +40,8 @@ const (
 	// wait for its own recovery: all nodes would then connect at once, and run short of CPU again.
 	starvedDialDelay = 6
 
-	// When its idle connections break, this node refutes before any suspect message arrives. It
-	// does so at most maxPreemptiveRefutes times per ProbeInterval.
+	// When its idle connections break, this node refutes before any suspect message arrives: a
+	// preemptive refutation. It does so at most maxPreemptiveRefutes times per ProbeInterval.
 	maxPreemptiveRefutes = 2
 
 	// A connection that ends right after the member's refutation is not taken as a sign of a crash.

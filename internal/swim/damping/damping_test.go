@@ -11,6 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
 
+// This file tests the penalties of flap damping.
+
 // lonePenalties are those of a node that knows only itself.
 func lonePenalties() (Penalties[any], time.Time) {
 	now, members := time.Unix(1_800_000_000, 0), new(table.Table)

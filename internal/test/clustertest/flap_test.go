@@ -9,6 +9,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
+// This file tests flap damping in whole clusters.
+
 func TestLongestHoldOfAFlappingMember(t *testing.T) {
 	for flapHold, want := range map[time.Duration]time.Duration{0: time.Minute, 30 * time.Second: 10 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {

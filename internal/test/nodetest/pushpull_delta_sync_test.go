@@ -25,6 +25,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// This file tests the delta sync (the manual's anti-entropy sync) of whole nodes.
+
 // compare lets w.A begin a round with w.B, and returns the calls of both delegates.
 func compare(w *nodetest.Crowded, extra bool) string {
 	w.T.Helper()
