@@ -388,7 +388,7 @@ func TestDetectOneWayFaults(t *testing.T) {
 		healthy, sick := 0, 0
 		n := 100
 		if what == "one-way flip-flop" {
-			n = 64 // preemptive refutation and a suspicion together last only a little longer than the 20 s
+			n = 64 // preemptive refutation and a suspicion together last only a little over 20 s
 		}
 		for seed := range runsOf(1, 5) {
 			c := warmCluster(n, uint64(seed), fixedLink, nil)

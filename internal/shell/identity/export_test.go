@@ -9,5 +9,5 @@ func (id *Identity) UseUpChecks() {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	id.gossip.Take(time.Now(), time.Hour, 0) // as a flood does
-	id.pulled.Take(time.Now(), time.Hour, 0) // as a malicious member's long answer to a push/pull does
+	id.pulled.Take(time.Now(), time.Hour, 0) // as a long, forged answer to a push/pull does
 }

@@ -64,7 +64,7 @@ func TestIdleConnsOnSockets(t *testing.T) {
 				got := keepAlives(t, nodes)
 				return got, maps.Equal(got, map[int]int{60: 2 * len(nodes), 120: 2 * len(nodes)})
 			})
-			time.Sleep(100 * time.Millisecond) // because the node ignores the end of a younger idle connection
+			time.Sleep(100 * time.Millisecond) // the node ignores the end of a younger connection
 
 			if err := stop(nodes[0]); err != nil {
 				t.Fatal(err)

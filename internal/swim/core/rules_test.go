@@ -305,7 +305,7 @@ func TestNewMembersThatAnswerMakeRoom(t *testing.T) {
 		{1, admit.MaxNewMembers + admit.MaxEarned},
 	} {
 		s, now := loneCore(func(p *swim.Params) { p.Off = 0 })
-		now = now.Add(admit.NewMemberWindow) // a node that has just started pings no new member first
+		now = now.Add(admit.NewMemberWindow) // a node that has just started pings nobody first
 		var fx swim.Effects
 		for i := range 2 * (admit.MaxNewMembers + admit.MaxEarned) {
 			name := fmt.Sprint("new", i)

@@ -17,7 +17,7 @@ type library string
 const (
 	ours      library = "ours"
 	original  library = "v0.7.0"
-	release   library = "7efac4d" // a released commit, which takes the end of any idle connection for evidence
+	release   library = "7efac4d" // a release that takes any idle connection's end for evidence
 	smallMark library = "b868bd8" // a released commit, which marks its idle connections with a segment size of 500
 )
 

@@ -135,7 +135,7 @@ func TestProxyReload(t *testing.T) {
 			seen := "ends"
 			select {
 			case <-s.relay.(*haproxy).reload():
-			case <-time.After(joinTime): // twice the time that a stream other than an idle connection may last
+			case <-time.After(joinTime): // twice the time that an ordinary stream may last
 				seen = "stays"
 			}
 			if l == only(ours) {
