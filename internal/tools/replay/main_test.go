@@ -12,10 +12,11 @@ func TestWhichRunsAreReplayed(t *testing.T) {
 	for line, want := range map[string]string{
 		"go1.26.8 -v ./ring":   "<nil>",
 		"go1.26rc1":            "<nil>",
-		"go1.25.3":             "it needs go1.26, and this is go1.25.3",
-		"go1.27.0":             "it needs go1.26, and this is go1.27.0",
+		"go1.25.3":             "it needs go1.26 or go1.27, and this is go1.25.3",
+		"go1.27.3":             "<nil>",
+		"go1.28.0":             "it needs go1.26 or go1.27, and this is go1.28.0",
 		"go1.26.8 --race=true": "the race detector keeps the ordinary scheduler",
-		"devel":                "it needs go1.26, and this is devel",
+		"devel":                "it needs go1.26 or go1.27, and this is devel",
 		"go1.26.8 -race":       "the race detector keeps the ordinary scheduler",
 	} {
 		words := strings.Fields(line)
@@ -34,7 +35,7 @@ func TestLibraryThatHasChangedGetsNoOverlay(t *testing.T) {
 	if err := os.WriteFile(file, []byte("package synctest\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := writeOverlay(t.TempDir(), library); !strings.Contains(fmt.Sprint(err), "correct that edit") {
+	if _, err := writeOverlay(t.TempDir(), library, "go1.26"); !strings.Contains(fmt.Sprint(err), "correct that edit") {
 		t.Error(err)
 	}
 }
