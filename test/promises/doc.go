@@ -11,7 +11,8 @@
 // the folder memberlist-promises of the user's cache, which may be deleted at any time.
 //
 //	api_test.go       exported names, by apidiff
-//	suite_test.go     the newest release's tests on today's code, apart from exceptions.txt
+//	suite_test.go     the newest release's tests on today's code, apart from exceptions.txt;
+//	                  suite_renames_test.go takes today's file if a private name has changed
 //	command_test.go   verbs and flags
 //	routes_test.go    HTTP routes, and the answers of real agents
 //	json_test.go      the JSON fields of all types, optional ones too

@@ -4,13 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 )
 
 const sampleTests = `package p
-import ("os"; "testing"; "sample/internal/test/kit")
+import ("os"; "testing"; "` + project + `/internal/test/kit")
 func TestParallel(t *testing.T) { t.Parallel() }
 func TestFirst(t *testing.T) { Start() }
 func TestRule(t *testing.T) {
@@ -26,12 +28,13 @@ func TestMain(m *testing.M) { Around(m.Run) }
 func TestSuiteFindsBreaks(t *testing.T) {
 	const code = `package p
 import "time"
-const Rule, hidden = "old", time.Hour
+const hidden = time.Hour
+var Rule = "old"
 func Start() {}
 func Around(run func() int) { run() }
 `
 	released := map[string]string{
-		"go.mod":                   "module sample\ngo 1.26\n",
+		"go.mod":                   "module " + project + "\ngo 1.26\n",
 		"p.go":                     code,
 		"p_test.go":                sampleTests,
 		"export_test.go":           "package p\nconst Hidden = hidden\n",
@@ -60,7 +63,11 @@ func Around(run func() int) { run() }
 		{"panic", list{"{}", "{ go panic(1); select {} }", "old", "new"}, nil, list{"TestFirst fails", "TestRule fails"}},
 		{"hang", list{"{}", "{ time.Sleep(hidden) }", "old", "new"}, nil, list{"timed out", "TestRule fails"}},
 		{"nothing runs", list{"{ run() }", "{}"}, nil, list{"found no test"}},
-		{"renamed", list{"hidden", "renamed"}, nil, list{"do not compile"}},
+		{"renamed", list{"hidden", "renamed"}, nil, nil},
+		{"renamed, and a changed rule", list{"hidden", "renamed", "old", "new"}, nil, list{"than the helper", "than the data"}},
+		{"renamed otherwise than today's file says", list{"hidden", "other"}, nil, list{"do not compile"}},
+		{"public name renamed", list{"Start", "Begin"}, nil, list{"do not compile", "Start: removed"}},
+		{"both renamed", list{"hidden", "renamed", "Start", "Begin"}, nil, list{"do not compile", "Start: removed"}},
 		{"omitted file", list{"hidden", "renamed"}, []exception{{"omit", "export_test.go", ""}}, nil},
 		{"today's file", list{"hidden", "renamed"}, []exception{{"today", "export_test.go", ""}}, nil},
 		{
@@ -70,7 +77,7 @@ func Around(run func() int) { run() }
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := suite{release: release, exceptions: c.exceptions, limit: patience}
+			s := suite{release: release, exceptions: c.exceptions, limit: patience, notices: t.Output()}
 			if c.name == "hang" {
 				s.limit = 5 * time.Second
 			}
@@ -92,5 +99,41 @@ func Around(run func() int) { run() }
 				}
 			}
 		})
+	}
+}
+
+func TestSuiteTakesOnlyTheFilesThatARenameNeeds(t *testing.T) {
+	sample := func(files map[string]string) *tree {
+		dir := t.TempDir()
+		writeFile(t, dir, "go.mod", "module "+project+"\ngo 1.26\n")
+		for name, text := range files {
+			writeFile(t, dir, name, "package "+filepath.Base(filepath.Join("p", filepath.Dir(name)))+"\n"+text)
+		}
+		return newTree("sample", dir)
+	}
+	const inner = `import "` + project + `/internal/inner"` + "\n"
+	s := suite{
+		release: sample(map[string]string{
+			"p.go":                    "const Rule, deaf = 1, 1",
+			"internal/inner/inner.go": "const Deaf = 1",
+			"deaf_test.go":            "const moved = deaf",
+			"inner_test.go":           inner + "const used = inner.Deaf + oldHelper",
+			"helper_test.go":          "const oldHelper = 1",
+			"rule_test.go":            "const rule = Rule",
+		}),
+		code: sample(map[string]string{
+			"p.go":                    "const Rule, isolated = 1, 1",
+			"internal/inner/inner.go": "const Isolated = 1",
+			"isolation_test.go":       "const moved = isolated",
+			"inner_test.go":           inner + "const used = inner.Isolated + newHelper",
+			"helper_test.go":          "const newHelper = 1",
+			"rule_test.go":            "const rewritten = Rule",
+		}),
+	}
+	_, taken, err := s.buildAfterRenames(t, ".")
+	must(t, err)
+	want := []string{"deaf_test.go", "inner_test.go", "isolation_test.go", "helper_test.go"}
+	if !slices.Equal(taken, want) {
+		t.Errorf("the suite takes %q from today's tree, want %q", taken, want)
 	}
 }

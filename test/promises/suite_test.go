@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -27,7 +28,7 @@ func TestReleasedTests(t *testing.T) {
 	notes := newUpgradeNotes(readFile(t, release.dir, "CHANGELOG.md"), readFile(t, today.dir, "CHANGELOG.md"))
 	exceptions, err := parseExceptions(readFile(t, ".", "exceptions.txt"), notes)
 	must(t, err)
-	s := suite{release: release, code: today, exceptions: exceptions, only: *onlyTests, limit: 10 * time.Minute}
+	s := suite{release: release, code: today, exceptions: exceptions, only: *onlyTests, limit: 10 * time.Minute, notices: os.Stdout}
 	known := s.folders(t)
 	chosen := strings.Fields(*onlyPackages)
 	if len(chosen) == 0 {
@@ -52,6 +53,7 @@ type suite struct {
 	exceptions    []exception
 	only          string        // selects tests by name
 	limit         time.Duration // for a run of one package
+	notices       io.Writer     // gets the names of the files that a rename has replaced
 }
 
 // isTestCode includes the helper packages, because a changed helper can weaken a test.
@@ -141,7 +143,10 @@ func (s suite) workDir(t *testing.T, folder string) string {
 
 // run requires that the tests of a package fail if they have an exception, and pass otherwise.
 func (s suite) run(t *testing.T, folder string) error {
-	binary, err := s.build(t, folder)
+	binary, taken, err := s.buildAfterRenames(t, folder)
+	for _, file := range taken {
+		fmt.Fprintf(s.notices, "released tests of %s: after a private rename, %s is as in today's tree\n", folder, file)
+	}
 	if err != nil {
 		return fmt.Errorf("the tests do not compile: %w", err)
 	}
