@@ -10,7 +10,8 @@ trap 'rm -rf "$scratch"' EXIT
 
 mkdir "$scratch/old"
 git -C .. archive "$rev" | tar -x -C "$scratch/old"
-find "$scratch/old" \( -name '*.go' -o -name go.mod \) -exec sed -i.orig 's#github.com/swimguard/memberlist#github.com/hashicorp/memberlist#' {} +
+path=$(sed -n 's/^module //p' "$scratch/old/go.mod")
+find "$scratch/old" \( -name '*.go' -o -name go.mod \) -exec sed -i.orig "s#$path#github.com/hashicorp/memberlist#" {} +
 cp go.mod go.sum "$scratch"
 ${GO:-go} mod edit -replace "github.com/hashicorp/memberlist=$scratch/old" "$scratch/go.mod"
 ${GO:-go} test -modfile "$scratch/go.mod" -mod=mod -count=1 -timeout 1h \

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/swimguard/memberlist/test/internal/program"
 )
 
 const (
@@ -137,7 +139,7 @@ func unpack(commit string) (string, error) {
 	if err != nil {
 		cache = scratch
 	}
-	dir := filepath.Join(cache, "memberlist-promises", commit)
+	dir := filepath.Join(cache, "memberlist-promises", project, commit)
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
 	}
@@ -149,11 +151,7 @@ func unpack(commit string) (string, error) {
 		return "", err
 	}
 	defer os.RemoveAll(partial)
-	archive := filepath.Join(scratch, commit+".tar")
-	if _, err := git("archive", "-o", archive, commit); err != nil {
-		return "", err
-	}
-	if _, err := output(command(context.Background(), partial, "tar", "-xf", archive)); err != nil {
+	if err := program.Unpack(today.dir, commit, partial); err != nil {
 		return "", err
 	}
 	os.Rename(partial, dir) // fails if another run was faster

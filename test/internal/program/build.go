@@ -71,8 +71,9 @@ var Original = sync.OnceValue(func() string {
 // Release returns a new flag that builds on a commit of this repository.
 func Release(commit string) string {
 	tree := newFolder()
-	run("git", "-C", root(), "archive", "-o", tree+".tar", commit)
-	run("tar", "-C", tree, "-xf", tree+".tar")
+	if err := Unpack(root(), commit, tree); err != nil {
+		log.Panic(err)
+	}
 	return modfile("-replace=" + ours + "=" + tree)
 }
 
