@@ -11,28 +11,29 @@ import (
 // The members' timers expire at slightly different times, so they disagree for a few seconds around
 // each time limit of the protocol. Evenly drawn durations seldom end in those seconds.
 
-// approachLimits gives a third of the day's events a duration near one of the protocol's limits. A
-// restart may also get an outage of another host, which then learns of the stop late.
+// approachLimits gives a third of the day's events a duration near one of the protocol's limits. It
+// also adds such a restart, and an outage of another host, which then learns of the stop late.
 func approachLimits(rng *rand.Rand, day *scenario.Case) {
 	limits := limitsOf(day)
-	var outages []scenario.Fault
+	nearLimit := func() time.Duration {
+		spread := oneOf(rng, time.Second, 4*time.Second)
+		return oneOf(rng, limits...) - spread/4 + upTo(rng, spread)
+	}
 	for i := range day.Faults {
 		f := &day.Faults[i]
 		if f.Lasts == 0 || f.Verb == "outage" || rng.IntN(3) > 0 {
 			continue
 		}
-		spread := oneOf(rng, time.Second, 5*time.Second)
-		f.Lasts = oneOf(rng, limits...) - spread/4 + upTo(rng, spread)
+		f.Lasts = nearLimit()
 		if f.Verb == "miss" {
 			f.Lasts = min(f.Lasts, time.Minute) // the page promises nothing for a longer one
 		}
-		isRestart := f.Verb == "scale" || f.Verb == "kill"
-		if isRestart && rng.IntN(3) > 0 {
-			late := []int{rng.IntN(day.Nodes)}
-			outages = append(outages, scenario.Fault{At: f.At, Verb: "partition", Nodes: late, Lasts: spread + upTo(rng, spread)})
-		}
 	}
-	day.Faults = append(day.Faults, outages...)
+	hosts := rng.Perm(day.Nodes)
+	stopped := hosts[1:min(day.Nodes, 2+rng.IntN(4))]
+	restart := scenario.Fault{At: upTo(rng, day.Ends), Verb: oneOf(rng, "scale", "scale", "kill"), Nodes: stopped, Lasts: nearLimit()}
+	outage := scenario.Fault{At: restart.At, Verb: "partition", Nodes: hosts[:1], Lasts: time.Second + upTo(rng, 5*time.Second)}
+	day.Faults = append(day.Faults, restart, outage)
 }
 
 // limitsOf returns the time limits of the protocol with the day's settings.
@@ -46,7 +47,7 @@ func limitsOf(day *scenario.Case) []time.Duration {
 	_, shortestSuspicion, longestSuspicion := p.SuspicionTimes(day.Nodes)
 	reaping := conf.GossipToTheDeadTime
 	limits := []time.Duration{
-		reaping, reaping, reaping, // the most rules depend on it
+		reaping, reaping, reaping, reaping, // the most rules depend on it
 		shortestSuspicion, longestSuspicion, shortestSuspicion + reaping,
 		p.FlapHold, w.lease(), pushPullInterval(conf.PushPullInterval, day.Nodes),
 	}

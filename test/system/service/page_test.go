@@ -124,6 +124,20 @@ func (w *world) checkFailed(at *replica, relies bool) {
 	w.shares.add(removed, failed)
 }
 
+// noteReachable follows the end of a fault. A replica may fail again before the next check, and the
+// others then get the whole time to remove it.
+func (w *world) noteReachable() {
+	running := w.running()
+	for _, at := range running {
+		cutOff := w.cutOffFrom(at)
+		for _, r := range running {
+			if !cutOff[r.host] {
+				at.peer(r).failed = wait{}
+			}
+		}
+	}
+}
+
 // checkMembers checks that Members and ring of the replica at have the healthy ones, with their metadata.
 func (w *world) checkMembers(at *replica, isHealthy []bool) {
 	now, limit := w.now(), w.limit(30*time.Second, time.Minute)
