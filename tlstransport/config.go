@@ -60,8 +60,9 @@ type Config struct {
 	//
 	// Handshakes use changed files within 10 s, so a renewal or a new authority needs no restart.
 	// A file that breaks is logged, and its last valid content stays in force. So does a
-	// certificate that still verifies against CAFile, if the renewed one does not, until
-	// it is about to expire.
+	// certificate that still verifies against CAFile, if the renewed one does not, until it is
+	// about to expire. That check does not call Verify. A renewal can briefly be reported as a key
+	// that does not match, unless the key and the certificate share one file.
 	//
 	// With the files, TLS may be nil, and must have no certificates or authorities. Its ServerName
 	// and its callbacks for verification still apply, and so does Verify.
