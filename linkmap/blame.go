@@ -283,6 +283,7 @@ func edge(probes iter.Seq2[int, observed], q float64) (at int) {
 }
 
 // findLoss returns a finding for each cause of lost pings. It overwrites probes.
+// A cluster of two gets a finding only for a loss of about 15 % or more.
 func (m *Map) findLoss(probes []observed) (found []Finding) {
 	for range maxFindings {
 		f, ok := m.findSplit(probes)

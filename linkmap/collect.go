@@ -19,6 +19,10 @@ import (
 //	   samples, the newest first          tail     tail     tail
 //	├────────────┼───────────┼───────┼──────────┼────────┼────────┼──►
 //	-6 h                   -10 min   -70 s    first     once in a period
+//
+// A collector behind NAT gets no logs, because its pings do not come from the address that it
+// advertises. The logs have only probes, so the history has no suspect states or per-member
+// measurements.
 
 // Request is a ping to send with Memberlist.PeerProbes.
 type Request struct {

@@ -66,6 +66,7 @@ func (m *Map) lostLeg(prober *source, p probe) leg {
 
 // direction returns the direction in which the fault f loses packets, or "" if that is unknown. It
 // uses the bad probes that have exactly one end in f.Where.
+// On a link that is both slow and lossy, the direction can stay unknown.
 func (m *Map) direction(f *Finding, probes []observed) Direction {
 	var out, in int
 	var fromInside, fromOutside []observed // bad probes without lostOn

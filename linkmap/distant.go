@@ -10,6 +10,14 @@ import (
 // This file prevents false reports of slowness. When distant members join a group or return to it,
 // the group's median round trip rises, although no pair of members has become slower. To tell that
 // from a real slowdown, each pair's round trips are compared with the same pair's earlier ones.
+//
+// These cases remain if near and distant members share a group:
+//   - A finding ends when the slow members are replaced under new names, because the new ones look
+//     distant.
+//   - For newNormal after distant members have joined, a mere doubling of the round trips to them
+//     is missed. Meanwhile the matrix marks the group as above its usual range, without a finding.
+//   - Their joining can still look like a slowdown if round trips vary a lot, or if nearly all
+//     members are distant.
 
 // dropDistant deletes from slow the links that are above their usual ranges only because of distant
 // members. It looks at the probes in the time range (from, until].

@@ -10,6 +10,9 @@ import (
 // run is an unbroken series of clearly too slow round trips on a link, up to its newest one. A link
 // between small groups has too few probes in a window for a median, so its run decides whether it
 // is slow.
+//
+// Among 100 groups of one member, a full run takes up to ten minutes. Above about 16 such groups,
+// or if the slowdown is half an hour old, a new map may miss some slow links at first.
 type run struct {
 	index  int // the linkIndex
 	usual  Range

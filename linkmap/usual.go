@@ -66,6 +66,11 @@ type linkSlot struct {
 // A slowdown must not become usual until it has lasted for newNormal. So a link that is known to be
 // slow keeps its old range, and beforeRise leaves out a slowdown that began before the map was
 // made.
+//
+// Two kinds of slowdown still become usual:
+//   - A mild one, below Range.far, unless it began only shortly before the map was made.
+//   - A long one that the map did not report, such as one from the cluster's start. It is usual
+//     after newNormal, and can hide a similar one for the rest of that day.
 func (m *Map) learnUsual(now time.Time) {
 	u := &m.usual
 	if !u.outdated && now.Sub(u.learned) < u.slot {
