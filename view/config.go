@@ -38,6 +38,13 @@ type Config struct {
 	// Dir is a folder for this member alone, which Start makes. With it the group survives a
 	// restart of a quorum of the voters while others are missing. Never copy it, or restore it from
 	// a backup. Empty keeps no state.
+	//
+	// Start refuses a state file that is damaged, belongs to another name, or comes from a later
+	// release. A running member does not make a removed Dir again, and reports Status.StoreError.
+	// A member whose write takes longer than Lease counts as failed.
+	//
+	// A clone of the machine under the same name is a copy too. Its Memberlist reports the problem
+	// name-taken, but that does not keep a clone of the only voter from leading.
 	Dir string
 
 	// Zone is a rack or a site that may fail as a whole. The voters are spread over the zones.
