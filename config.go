@@ -546,6 +546,9 @@ type ConfigAdditions struct {
 	// asked for indirect pings follow Zone. Nil means no zones. Status.ZoneMembers and
 	// Status.ZoneWarning show whether Zone has an effect.
 	//
+	// A member that has no zone, or is alone in its zone, gets a third of the gossip, and can miss
+	// changes until its next push/pull.
+	//
 	// Zone is called once for each member, this node included, and again when its address or
 	// metadata has changed. The node must not be modified. Zone runs on a goroutine that the
 	// protocol needs: it must not block, and may call only methods that do not wait. Read live, but

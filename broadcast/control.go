@@ -11,7 +11,11 @@ import (
 
 // control is a message between two members that finds or repairs losses. It travels as the payload
 // of a kindMark record. That record names no previous message, so this package's first release
-// ignores it.
+// ignores it. The record has 0 hops and the number 1, and its payload is laid out as follows:
+//
+//	verb flags uptime from to [length cluster] (length name session after last age)...
+//
+// All numbers are unsigned varints. Bit 0 of flags is overTCP, and the other bits are queued.
 type control struct {
 	sender
 	verb    uint64

@@ -7,7 +7,20 @@ import (
 	"time"
 )
 
-// A packet consists of magic and one or more records. docs/formats.md has their layout.
+// A packet consists of magic and one or more records. In this layout of a record, field[8] has
+// eight bytes and is big-endian, and a field without a size is an unsigned varint:
+//
+//	length kind[1] hops[1] session[8] number previous age length name length payload [own-age]
+//
+// The first length is that of the rest of the record. name, session and number identify it.
+//
+// previous is the number of the sender's last message before this record, and age is that message's
+// age in milliseconds. A receiver that has run for longer and lacks the message asks for it.
+//
+// own-age is the milliseconds for which members have held this record, and 0 if it is absent. Bytes
+// behind it are for later fields, and are forwarded unchanged.
+//
+// A kindMessage with 0 hops is a repair. A kindMark with 0 hops goes to one member (isDirect).
 const (
 	magic = "\xc1mlb" // the byte 0xc1 is invalid in both UTF-8 and MessagePack
 

@@ -78,7 +78,8 @@ type Key struct {
 	aead cipher.AEAD
 }
 
-// NewKey derives a Key from secret. With FIPSOnly, the Key has an ID but no cipher.
+// NewKey derives a Key from secret. With FIPSOnly, the Key has an ID but no cipher. The ID and the
+// cipher's key are HKDF-SHA256 of the secret, without salt, and with different infos.
 func NewKey(secret []byte) (Key, error) {
 	id, err := hkdf.Key(sha256.New, secret, nil, "memberlist key id", 4)
 	if err != nil {

@@ -1,6 +1,6 @@
 // Package usertext reads the text that users give in files, variables and flags, however their
-// editor or shell has written it. docs/formats.md has the rules and the limits. No error quotes
-// more than one character of a value, because the value may be a secret.
+// editor or shell has written it. docs/formats.md has the rules. No error quotes more than one
+// character of a value, because the value may be a secret.
 package usertext
 
 import (

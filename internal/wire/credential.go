@@ -15,6 +15,10 @@ import (
 //
 // The flags say which parts follow. This file builds the bytes that are signed, but does no
 // cryptography.
+//
+// An eighth version byte cannot hold further flags, because members refuse a credential of another
+// length. A certificate never travels without the signature, because any member could otherwise use
+// it for a name whose owner is down.
 const (
 	FlagIdentity    = 2 // the member has a key, and answers Ping.Ask
 	flagKey         = 4

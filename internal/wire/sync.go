@@ -20,6 +20,9 @@ import (
 //	last
 //	offer                                        in a join: the sender accepts a referral
 //	referral   members[4]                        the answer to an offer
+//
+// Whole lists still travel if more than about a sixth of the members differ, with
+// hashicorp/memberlist, and while a node with an identity lacks a member's key.
 type Sync struct {
 	Kind SyncKind
 

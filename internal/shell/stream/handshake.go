@@ -21,6 +21,7 @@ import (
 //	       ◄─ 4 answer ─────
 //
 // A ping needs no handshake, because answering it changes nothing.
+// Push/pull requests and the listener's frames name no recipient.
 
 var challengeMessage = []byte{byte(wire.TypeChallenge)}
 
