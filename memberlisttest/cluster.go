@@ -21,7 +21,8 @@ import (
 // Each start of a member gets a new memberlist.DefaultLANConfig, with Name and Transport set, with
 // the fast crash detection of real sockets, and with a log without DEBUG lines that goes to the
 // test unless you choose another. A package that uses the drop-in modules gets their defaults; the
-// cluster reads its imports from the Go files in the working directory.
+// cluster reads its imports from the Go files in the working directory, which can be wrong for a
+// test binary that runs elsewhere.
 //
 // To choose the names, pass the size 0 to the constructor and call [Cluster.Add].
 type Cluster[M any] struct {

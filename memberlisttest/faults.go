@@ -160,6 +160,8 @@ func (n *Network) ResetLink(from, to string) {
 // Packets are dropped, even those that are already under way. The bytes of streams wait
 // until [Network.Mend] or [Network.Heal]. A stream can only be dialed while both
 // directions are open.
+//
+// The waiting bytes arrive even if their sender was killed meanwhile.
 func (n *Network) Cut(from, to string) {
 	n.recordNames(from, to)
 	n.change(func(time.Time) {
@@ -215,6 +217,9 @@ func (n *Network) Heal() {
 // The node's program and its timers run on, because they do not belong to the network. To
 // the node it looks as if all other nodes had stopped. The node need not exist yet.
 // In a [Cluster], Kill and Stop end the pause.
+//
+// A frozen process accepts new connections, and serves their requests when it resumes. A paused
+// node serves only earlier ones, so connect before Pause.
 func (n *Network) Pause(name string) {
 	n.recordNames(name)
 	n.change(func(time.Time) {

@@ -35,6 +35,10 @@ const hostWindow = 8 << 20
 // The sockets outlive Memberlist.Shutdown, so that a service can drain. They close at
 // [Cluster.Kill], at the end of [Cluster.Stop], and at [Network.Close]. After [Cluster.Restart],
 // the member has a new Host with the same address. Without a Cluster, close the listeners yourself.
+//
+// Package net/http uses mutexes, and a goroutine that waits for one stops virtual time. So with
+// [Faults.StreamLoss] or [Faults.Bandwidth], a test hangs if a ReverseProxy forwards a large body,
+// such as 300 KB, that the peer refuses unread. Buffer the body, or use real time.
 type Host struct {
 	sockets   *Transport  // owns the dialed and the accepted connections, and has no port
 	listeners []*listener // the open listeners; Network.mu guards this field
@@ -42,6 +46,13 @@ type Host struct {
 
 // HostOf returns the Host of the member that has this Config. Call it in the constructor that you
 // pass to a [Cluster]. It panics unless conf.Transport is a *[Transport], or embeds one.
+//
+// For a database that faults can hit, listen on this Host:
+//
+//	memberlisttest.HostOf(&memberlist.Config{Transport: c.Network.Transport("db")})
+//
+// If the service needs it to start, create a cluster of size 0, listen, and then add each member.
+// Name "db" in one group of a [Network.Partition], or use [Network.Cut] to let both sides reach it.
 func HostOf(conf *memberlist.Config) *Host {
 	t, ok := conf.Transport.(interface{ ownHost() *Host })
 	if !ok {
@@ -96,6 +107,7 @@ func (h *Host) DialContext(ctx context.Context, network, address string) (net.Co
 // DialContext is [Host.DialContext] for a client outside the cluster, such as the test itself.
 // That client reaches all sides of a [Network.Partition], so that it sees how each one answers.
 // Pauses hit it, and so do [Network.SetFaults] and the faults of links to [Any].
+// A killed member refuses it at once, even behind a partition.
 func (n *Network) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	return n.outside.DialContext(ctx, network, address)
 }

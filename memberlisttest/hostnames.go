@@ -21,7 +21,8 @@ var _ resolve.Network = (*Transport)(nil)
 //
 // A Memberlist looks up its seeds with IPOfNode, so "n1" and "n1:7946" lead to the node n1. For
 // other names it reads the hosts file, and asks no name server. If a test sets
-// net.DefaultResolver.Dial, that resolver gets all names instead.
+// net.DefaultResolver.Dial, that resolver gets all names instead. A wrapped Transport that lacks
+// this method gets the usual look-ups.
 func (t *Transport) IPOfNode(name string) netip.Addr {
 	t.network.mu.Lock()
 	defer t.network.mu.Unlock()
