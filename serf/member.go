@@ -39,6 +39,10 @@ type Member struct {
 func (m Member) Address() string { return net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port))) }
 
 // MemberStatus says whether a member is there, and if not, why.
+//
+// A member that is marked as leaving but keeps running counts as alive again after 36 s by default,
+// and a crash in that time is reported as a leave. If a member of hashicorp/serf leaves and
+// returns, and is still listed as leaving, it must call Join again.
 type MemberStatus int
 
 // The states of a member.

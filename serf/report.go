@@ -42,6 +42,9 @@ func (s *Serf) Stats() map[string]string {
 
 // Dropped returns how many messages and events this node has dropped, by reason, such as "slow
 // program" or "malformed". The log says what to do about each. Copies of a message do not count.
+//
+// Events that never arrived are counted minutes late, and the count can be too low. "event_gaps" in
+// [Serf.Stats] shows them first.
 func (s *Serf) Dropped() map[string]uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -48,6 +48,7 @@ type Config struct {
 	Dir string
 
 	// Zone is a rack or a site that may fail as a whole. The voters are spread over the zones.
+	// A zone, like the member's name, has 255 bytes at most.
 	Zone string
 
 	// Lease is how long a failed member's keys have no holder: 3 s by default, from 0.3 s to 5
@@ -61,13 +62,17 @@ type Config struct {
 	// it: 30 s by default. In a planned handover its member keeps its lease and its other keys
 	// meanwhile, and the next holder waits. After that time the member logs an error, drains its
 	// other jobs and is expelled, so the late job may run twice unless it obeys [Lease].
+	//
+	// Other keys wait too if more than 128 jobs drain on one member, or 1,024 in the group.
 	Drain time.Duration
 
 	// Standby makes this member follow the views and perhaps vote, but own no key and not lead,
 	// until [Group.SetStandby] ends that. It is for gateways, and for a process that warms up.
 	Standby bool
 
-	// Voters is the maximum number of members that vote in Raft: 1, 3, 5 (the default) or 7.
+	// Voters is the maximum number of members that vote in Raft: 1, 3, 5 (the default) or 7. Until
+	// a change of the voters is complete, the group needs a majority of both the old and the new
+	// ones.
 	Voters int
 
 	// Slog gets the log. Nil means slog.Default().
