@@ -173,6 +173,9 @@ func (NopDelegate) NotifyPingComplete(other *Node, rtt time.Duration, payload []
 // change before its callback has returned. So keep callbacks short, and do not call Members under a
 // lock that they take.
 //
+// To recognise a call from a callback, Members, Join, Leave and UpdateNode inspect the stack of the
+// calling goroutine, which takes microseconds.
+//
 // With a [ChannelEventDelegate], or a type that embeds one, the list changes first, and then the
 // event is sent: a program that receives the event finds the change in the list.
 //

@@ -34,6 +34,12 @@ import (
 // failed or left. That protects living members, but any holder of the cluster's key can take a free
 // name. With Authorities and Require, only certified members get in.
 //
+// Without Authorities, a member that returns with a new key is accepted at once at its old address,
+// and elsewhere after the old process is declared dead.
+//
+// A member that returns at another address without its certificate, or with a clock behind its last
+// start, is accepted only after Config.GossipToTheDeadTime and a push/pull.
+//
 // Suspect, dead and user messages are not signed. Printing an Identity, also with log/slog, shows
 // no secret.
 type Identity struct {

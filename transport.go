@@ -94,6 +94,9 @@ type Packet struct {
 //
 // A transport that implements NodeAwareTransport also receives node names. The library adds and
 // removes the header with Config.Label, so a transport carries it like any other bytes.
+//
+// While writes take 100 ms or more, or fail, the broadcasts of a Delegate can take three times as
+// long. Slow writes also delay a suspicion by up to 2 s.
 type Transport interface {
 	// FinalAdvertiseAddr returns the address and port to advertise to the
 	// cluster, given Config.AdvertiseAddr, which may be empty, and

@@ -23,6 +23,8 @@ import (
 // cluster claims, and messages go only to the address that has just returned its token. Tokens also
 // bound the rate of messages.
 //
+// A delegate that refuses the node does not stop its offers, but Forget on all other members does.
+//
 // Offers cost up to 36 small packets a second, and each gets three answers. After 20 s without an
 // answer, the rate falls to about two a second. Offers fail if a round trip takes over 2 s, or if
 // names have over 500 bytes.

@@ -75,6 +75,9 @@ func OnError(report func(error)) Option { return func(f *follower) { f.report = 
 // Follow returns the cause of ctx when that ends, and [memberlist.ErrShutdown] as soon as the node
 // is shut down. Both end the context of source too. After Leave it returns [memberlist.ErrLeft]
 // when it next asks source. None of these errors calls for a retry.
+//
+// Finding a seed can take over a minute if more than 16 addresses are missing, or if source has
+// more than 31 host names.
 func Follow(ctx context.Context, list *memberlist.Memberlist, source Source, options ...Option) error {
 	ctx, cancel := layer.Of(list).Joiner.UntilShutdown(ctx)
 	defer cancel()

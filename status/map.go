@@ -100,6 +100,9 @@ const defaultWait = 3 * time.Second
 // serveMap is GET
 // /v1/map?show=p50&by=group&depth=0&open=GROUP&since=10m&at=TIME&cells=no&fit=0&wait=3s. With fit,
 // each member gets its own row if there are at most fit members and grouping them is not useful.
+//
+// Within wait, it waits for at least leastHistory of probes, but Coverage counts only the time that
+// the map shows. serveFindings waits for no history.
 func (s *Server) serveMap(r *http.Request) (any, error) {
 	params := httpapi.ParamsOf(r)
 	view := linkmap.View{Depth: int(params.Number("depth", 0, 4)), Open: params.Values["open"], OpenAll: params.Choice("by", "group", "member") == "member"}

@@ -19,6 +19,9 @@ import (
 // Transport is a memberlist.NodeAwareTransport, whose methods are for the Memberlist: set it as
 // [memberlist.Config.Transport], and the node also shuts it down. It has one connection for the
 // packets to each member, and one for each stream. All methods may be called from any goroutine.
+//
+// The first packet on a new connection waits three round trips, so about two pings an hour to each
+// member look slow.
 type Transport struct {
 	conf   Config
 	hub    *hub.Hub

@@ -4,6 +4,8 @@ package seal
 // sequence numbers and the offset of the sender's clock. It refuses a packet that it has seen or
 // that is too old. If the clocks disagree, it cannot tell the packet's age, so the caller sends a
 // challenge, whose answer reveals the sender's clock.
+//
+// The sessions take about 200 bytes for each process that was heard in the last hour.
 
 import "cmp"
 

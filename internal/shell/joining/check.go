@@ -19,6 +19,9 @@ import (
 // joins the seeds that it already knows. It first checks which of them answer, by reading their
 // member lists without merging. Unlike the program's joins, checks can run in parallel, and can be
 // cancelled without harm.
+//
+// If 64 or more seeds are silent, they take all sockets, so Join may reach one that answers only
+// after TCPTimeout.
 
 const (
 	// offerDelay is how long the known addresses wait for the remaining look-ups before they are

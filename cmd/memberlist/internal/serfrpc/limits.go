@@ -8,7 +8,9 @@ import (
 
 const (
 	// MaxClients limits the clients that a Server serves at a time. The same limit applies
-	// separately to the connections that are still in their handshake.
+	// separately to the connections that are still in their handshake. Only 16 clients can run
+	// monitor. A connection handles one request at a time, so its streams wait during a join or a
+	// change of tags or keys.
 	MaxClients = 1024
 
 	maxStreams = 1024 // per client, including its running queries
