@@ -16,8 +16,8 @@ import (
 func approachLimits(rng *rand.Rand, day *scenario.Case) {
 	limits := limitsOf(day)
 	nearLimit := func() time.Duration {
-		spread := oneOf(rng, time.Second, 4*time.Second)
-		return oneOf(rng, limits...) - spread/4 + upTo(rng, spread)
+		spread := oneOf(rng, 2*time.Second, 4*time.Second) // mostly after the limit: no timer is early
+		return oneOf(rng, limits...) - spread/8 + upTo(rng, spread)
 	}
 	for i := range day.Faults {
 		f := &day.Faults[i]
@@ -32,7 +32,7 @@ func approachLimits(rng *rand.Rand, day *scenario.Case) {
 	hosts := rng.Perm(day.Nodes)
 	stopped := hosts[1:min(day.Nodes, 2+rng.IntN(4))]
 	restart := scenario.Fault{At: upTo(rng, day.Ends), Verb: oneOf(rng, "scale", "scale", "kill"), Nodes: stopped, Lasts: nearLimit()}
-	outage := scenario.Fault{At: restart.At, Verb: "partition", Nodes: hosts[:1], Lasts: time.Second + upTo(rng, 5*time.Second)}
+	outage := scenario.Fault{At: restart.At, Verb: "partition", Nodes: hosts[:1], Lasts: 2*time.Second + upTo(rng, 4*time.Second)}
 	day.Faults = append(day.Faults, restart, outage)
 }
 
