@@ -52,7 +52,7 @@ func TestAdviseAndSimulateStatuses(t *testing.T) {
 		{"advise -suspicion-mult 31", exitUsage, "from 1 to 30"},
 		{"simulate -n 5 -kill 1 -json", exitOK, `{"killed":{"members":1,"missed":0,`},
 		{"simulate -n 5 -kill 1 -wires -1 -probe-interval 1m", exitNo, "1 not known to all"},
-		{"simulate -n 5 -loss 60% -rtt 3s -suspicion-mult 1", exitNo, "5 healthy: 2 reported as failed"},
+		{"simulate -n 5 -loss 60% -rtt 3s -suspicion-mult 1", exitNo, "5 healthy: 5 reported as failed"},
 		{"simulate -n 2001", exitUsage, "from 2 to 2000"},
 		{"simulate -n 5 -kill 3 -pause 2", exitUsage, "must leave one"},
 		{"simulate -kill -1", exitUsage, "from 0 to"},

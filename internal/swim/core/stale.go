@@ -21,14 +21,15 @@ import (
 
 // This node must receive nothing for at least silentProbes probe intervals before it assumes that
 // it has lost contact. A working node receives something in each interval.
-const silentProbes = 10
+const silentProbes = 6
 
 // checkContact reports whether this node has lost contact with the cluster, so that its member list
-// may be out of date. There are three signs. Nothing has arrived for as long as the others remember
-// a dead member. Or its probes keep failing, as in a small group that is cut off together. Or it
-// loses so many packets that the others hide it. When contact returns, it schedules a push/pull.
+// may be out of date. There are three signs. Nothing has arrived for half as long as the others
+// remember a dead member, which leaves the other half to catch up after a shorter outage. Or its
+// probes keep failing, as in a small group that is cut off together. Or it loses so many packets
+// that the others hide it. When contact returns, it schedules a push/pull.
 func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
-	limit := max(c.p.GossipToDead, silentProbes*c.p.ProbeInterval)
+	limit := max(c.p.GossipToDead/2, silentProbes*c.p.ProbeInterval)
 	silent := c.health.Silence(now) > limit
 	lossy := c.loss.Own(now).Percent > 0
 	failing := c.health.ProbesKeepFailing(now) || c.health.FailingFor(now) > limit || lossy

@@ -82,3 +82,25 @@ func TestLossyNodeDoesNotPassOnMembersAsAlive(t *testing.T) {
 		t.Errorf("%s is sent as %v at %d, want suspect at 0", e.Node.Name, e.Node.State, e.Incarnation)
 	}
 }
+
+// After a slightly shorter outage than GossipToTheDeadTime, the others reap a member that has left
+// during it before this node has caught up. A whole list would then bring that member back.
+func TestOutageJustBelowTheReapingTimeMakesMembersStale(t *testing.T) {
+	for _, tt := range []struct {
+		probeInterval, reaping, outage time.Duration
+		want                           swim.State
+	}{
+		{time.Second, 30 * time.Second, 10 * time.Second, swim.Alive},
+		{time.Second, 30 * time.Second, 27 * time.Second, swim.Suspect},
+		{5 * time.Second, time.Minute, 25 * time.Second, swim.Alive},
+		{5 * time.Second, time.Minute, 45 * time.Second, swim.Suspect},
+	} {
+		s, now := crowdedCore(40, func(p *swim.Params) { p.ProbeInterval, p.GossipToDead = tt.probeInterval, tt.reaping })
+		s.observeReception(now)
+		now = now.Add(tt.outage)
+		s.observeReception(now)
+		if got := s.EntriesToSend(now, nil)[1].Node.State; got != tt.want {
+			t.Errorf("%+v: a member is sent as %v, want %v", tt, got, tt.want)
+		}
+	}
+}
