@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/swimguard/memberlist/internal/sim/scenario"
@@ -292,4 +293,18 @@ func randomEvent(rng *rand.Rand, day *scenario.Case, verb string) scenario.Fault
 		}
 	}
 	return f
+}
+
+// A failure prints its day as text, which must give the same day again.
+func TestRandomDaysCanBeReadBack(t *testing.T) {
+	for seed := uint64(1); seed <= 1000; seed++ {
+		text := randomDay(seed, sizeRange{}).String()
+		day, err := parse(text)
+		if err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		if day.String() != text {
+			t.Fatalf("seed %d is read back as\n%v\nwant\n%s", seed, day, text)
+		}
+	}
 }

@@ -31,9 +31,13 @@ func approachLimits(rng *rand.Rand, day *scenario.Case) {
 	}
 	hosts := rng.Perm(day.Nodes)
 	stopped := hosts[1:min(day.Nodes, 2+rng.IntN(4))]
-	restart := scenario.Fault{At: upTo(rng, day.Ends), Verb: oneOf(rng, "scale", "scale", "kill"), Nodes: stopped, Lasts: nearLimit()}
+	restart := scenario.Fault{At: upTo(rng, day.Ends), Verb: oneOf(rng, "scale", "scale", "kill"), Lasts: nearLimit()}
+	for _, host := range stopped {
+		restart.Nodes = []int{host}
+		day.Faults = append(day.Faults, restart)
+	}
 	outage := scenario.Fault{At: restart.At, Verb: "partition", Nodes: hosts[:1], Lasts: 2*time.Second + upTo(rng, 4*time.Second)}
-	day.Faults = append(day.Faults, restart, outage)
+	day.Faults = append(day.Faults, outage)
 }
 
 // limitsOf returns the time limits of the protocol with the day's settings.
