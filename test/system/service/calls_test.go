@@ -136,7 +136,7 @@ func (w *world) beginCall(caller *replica, outage time.Duration) call {
 // only fault since a minute before. The caller must hold mu.
 func (w *world) hadOneFault(r *replica, at time.Duration) bool {
 	faults := slices.DeleteFunc(w.faults(at-time.Minute), func(f scenario.Fault) bool { return !w.hits(f, r.host) })
-	return len(faults) == 1 && r.stopping == never
+	return len(faults) == 1 && r.stopping == never && r.outdatedAt < at
 }
 
 // checkCall waits until limit has passed since the end of the outage. Then all must know of the call.

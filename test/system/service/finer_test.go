@@ -65,6 +65,9 @@ func (w *world) losesOver(share float64, r *replica, since time.Duration) bool {
 // cannotProbe reports whether a replica that answers requests may be taken for dead all the same.
 func (w *world) cannotProbe(r *replica) bool {
 	since := w.now() - time.Minute
+	if r.outdatedAt > since {
+		return true
+	}
 	if w.has("tcppings", "off") {
 		return w.losesOver(0.7, r, since)
 	}

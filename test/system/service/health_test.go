@@ -63,7 +63,7 @@ func (w *world) isMajority(f scenario.Fault, named bool, at time.Duration) bool 
 
 // hadFault reports whether the host of a replica has had a fault since then.
 func (w *world) hadFault(r *replica, since time.Duration) bool {
-	return slices.ContainsFunc(w.injected, func(f scenario.Fault) bool {
+	return r.outdatedAt > since || slices.ContainsFunc(w.injected, func(f scenario.Fault) bool {
 		return f.At <= w.now() && f.At+f.Lasts > since && w.hits(f, r.host)
 	})
 }

@@ -25,6 +25,7 @@ const (
 	ignoredNew   = "ignoreOld takes an event clock that is ahead of a sender's"
 	gossipMissed = "gossip skips a member that is not yet verified, and the next push/pull is over 30 s away"
 	earlyMissed  = "a new member gets Missed when a sender returns from a partition"
+	missedStops  = "a member that has missed the stop of most others seldom probes one that runs"
 )
 
 // knownDays are the days in testdata, with the failure that some of their runs have.
@@ -32,6 +33,7 @@ var knownDays = []struct{ file, cause string }{
 	{"26.txt", ignoredNew},
 	{"179878492900008.txt", gossipMissed},
 	{"12310096.txt", earlyMissed},
+	{"missed-stops.txt", missedStops},
 }
 
 var knownFlag = flag.Bool("known", false, "run the days of the known failures, which takes minutes")
@@ -142,4 +144,38 @@ func (w *world) sentApartBeforeStart(r *replica, from string) *write {
 
 func separates(f scenario.Fault, a, b *replica) bool {
 	return f.Verb == "partition" && slices.Contains(f.Nodes, a.host) != slices.Contains(f.Nodes, b.host)
+}
+
+// noteMissedStops records whether r still lists a replica that has stopped during a fault of r,
+// together with over four in five of all. Only an ack begins the repair of a member list, and few of
+// r's probes get one. Until then r does not count as healthy.
+func (w *world) noteMissedStops(r *replica) {
+	for _, f := range w.faults(r.started) {
+		if !isOutage(f) || !w.hits(f, r.host) {
+			continue
+		}
+		end := f.At + f.Lasts
+		ran, stopped, listed := 0, 0, 0
+		for _, other := range w.replicas {
+			if other.started > f.At || other.stopping < f.At {
+				continue
+			}
+			ran++
+			if other.stopping > end {
+				continue
+			}
+			stopped++
+			if r.peer(other).node != nil {
+				listed++
+			}
+		}
+		const few = 16 // among so few, a probe soon finds a running member
+		if 5*stopped <= 4*ran || stopped <= few || listed == 0 {
+			continue
+		}
+		r.outdatedAt = w.now()
+		if w.now() > end+w.catchUpTime(f.Lasts) {
+			w.noteKnown(missedStops, "%d of %d replicas have stopped by %v, and %v lists %d of them", stopped, ran, end, r, listed)
+		}
+	}
 }
