@@ -74,8 +74,9 @@ func (w *world) noteKnown(cause, format string, args ...any) {
 }
 
 // isBehindJoinClock reports whether a new event looks old to a receiver that has joined with
-// ignoreOld. An earlier event must explain that: a fault has kept it from the sender, which has
-// therefore used the same Lamport time.
+// ignoreOld. An earlier event must explain that: the sender lacks it, and has therefore used the
+// same Lamport time. Either a fault has kept it from the sender, or the sender has started later, and
+// joined a seed that had restarted too.
 func (w *world) isBehindJoinClock(d delivery) bool {
 	if d.eventTime == 0 || d.eventTime >= d.to.joinClock {
 		return false
@@ -86,10 +87,20 @@ func (w *world) isBehindJoinClock(d delivery) bool {
 		if earlier.eventTime != d.eventTime || earlier.at > d.at || other == sender {
 			return false
 		}
+		if earlier.at < sender.started && w.hadNewSeed(sender) {
+			return true
+		}
 		return slices.ContainsFunc(w.faults(earlier.at), func(f scenario.Fault) bool {
 			hitsEither := w.hits(f, other.host) || w.hits(f, sender.host)
 			return hitsEither && f.At <= earlier.at
 		})
+	})
+}
+
+// hadNewSeed reports whether another seed has started in the minute before r was ready.
+func (w *world) hadNewSeed(r *replica) bool {
+	return slices.ContainsFunc(w.replicas, func(s *replica) bool {
+		return s != r && w.isSeed(s) && s.started <= r.ready && s.started > r.ready-time.Minute
 	})
 }
 
