@@ -155,7 +155,8 @@ func (w *world) checkCaches(answering []*replica) {
 				overdue = changed
 			}
 		}
-		mustKnow := answers(r) || (onlySendsBadly && !w.isOftenSuspected(r))
+		isReachable := answers(r) || (onlySendsBadly && !w.isOftenSuspected(r))
+		mustKnow := isReachable && !w.listsMostlyUnreachable(r)
 		w.shares.count(staleCache, mustKnow)
 		if r.bus != nil {
 			w.shares.count(needlessFlush, !w.mayFlush(r))
@@ -166,6 +167,23 @@ func (w *world) checkCaches(answering []*replica) {
 			w.violate(staleCache, "%v still caches the row that %v changed at %v", r, overdue.knownBy[0], overdue.at)
 		}
 	}
+}
+
+// listsMostlyUnreachable reports whether most members that a replica lists have stopped or are cut
+// off. Messages and their repairs travel through fixed peers, which may then all be among those.
+func (w *world) listsMostlyUnreachable(at *replica) bool {
+	cutOff := w.cutOffFrom(at)
+	listed, unreachable := 0, 0
+	for _, r := range w.replicas {
+		if at.peer(r).node == nil {
+			continue
+		}
+		listed++
+		if r.ended != never || cutOff[r.host] {
+			unreachable++
+		}
+	}
+	return 2*unreachable > listed
 }
 
 // mayFlush reports whether a receiver's own faults explain a call of Missed.

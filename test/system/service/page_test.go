@@ -346,9 +346,8 @@ func (w *world) checkNewLeader(healthy []*replica) {
 	}
 	voters := 0
 	for _, v := range newest.Voters {
-		// A new process with the name of a voter is not that voter.
 		r := w.newest(v.Name)
-		if slices.Contains(healthy, r) && r.started < w.ledger.ledAt && r.group.Status().Role != "outside" {
+		if slices.Contains(healthy, r) && r.started < w.ledger.ledAt && r.holdsVote() {
 			voters++
 		}
 	}
@@ -359,6 +358,18 @@ func (w *world) checkNewLeader(healthy []*replica) {
 	if w.ledger.leaderless.overdue(w.now(), mustLead && w.leader == nil, 5*w.lease()) {
 		w.violate(newLeader, "%d of %d voters are healthy, and none leads", voters, len(newest.Voters))
 	}
+}
+
+// holdsVote reports whether the voter of r's name is r. A new process with that name is not, although
+// it can join the view before the group has replaced the voter. It lists that voter as out of reach.
+func (r *replica) holdsVote() bool {
+	s := r.group.Status()
+	for _, v := range s.Voters {
+		if v.Name == r.name && !v.InReach {
+			return false
+		}
+	}
+	return s.Role != "outside"
 }
 
 // checkKeyStep follows a step of a rotation that has reported success on the replica at.

@@ -86,6 +86,16 @@ var planted = []struct {
 		Old:  "err = f(held, mine.token)",
 		New:  "if isPlanted { err = f(held, 1) } else { err = f(held, mine.token) }",
 	}}},
+	{"the leader's job never starts", 1, newLeader, []plantfault.Edit{{
+		File: "view/own.go",
+		Old:  "defer mine.endLease(nil)",
+		New:  "defer mine.endLease(nil); if isPlanted { <-held.Done(); return nil }",
+	}}},
+	{"Missed is never called", 0, staleCache, []plantfault.Edit{{
+		File: "broadcast/history.go",
+		Old:  "if len(h.missed) < spareSenders {",
+		New:  "if len(h.missed) < spareSenders && !isPlanted {",
+	}}},
 	{"a repair is delivered twice", 5, atMostOnce, []plantfault.Edit{{
 		File: "broadcast/core.go",
 		Old:  "c.stats.Repaired++",
@@ -94,7 +104,10 @@ var planted = []struct {
 }
 
 // scripted has a day in place of the seed, for a fault that random days find only on some schedules.
-var scripted = map[string]string{"member lists are not repaired": missedKills}
+var scripted = map[string]string{
+	"member lists are not repaired": missedKills,
+	"Missed is never called":        "cluster nodes=5 seed=1 ends=2m lease=10s\n5s partition n4 for=100s",
+}
 
 func TestChecksFindPlantedFaults(t *testing.T) {
 	if !*plantedFlag {
