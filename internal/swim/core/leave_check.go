@@ -68,10 +68,9 @@ const maxLeaveCheckTime = time.Second
 
 // startLeaveCheck handles a leave message of m, which is alive or suspect here.
 func (c *Core) startLeaveCheck(now time.Time, m *member, incarnation uint32, sender netip.AddrPort) {
-	// An unverified member gets no later ping. So ping it now if the leave message is not gossiped
-	// during the check, or it would have no chance to refute.
-	gossiped := !c.keyed(m) && !c.merge.running
-	mustAsk := !gossiped && !c.isVerified(now, m)
+	// Ping m now if it has an identity key and is unverified. Such a member gets neither gossip nor
+	// a later ping, so it would have no chance to refute.
+	mustAsk := c.keyed(m) && !c.isVerified(now, m)
 	if mustAsk && !c.mayAsk(now, m) {
 		return
 	}
@@ -87,14 +86,17 @@ func (c *Core) startLeaveCheck(now time.Time, m *member, incarnation uint32, sen
 	gossipWaits := false
 	if c.merge.running {
 		half = maxLeaveCheckTime / 2
-	} else if gossiped {
+	} else if !c.keyed(m) {
 		gossipWaits = c.passLeaveOn(now, m, sender)
 	}
 	f := &leaveCheck{member: m, expires: now.Add(2 * half), listed: c.merge.running, gossipWaits: gossipWaits}
 	f.timer.Value = f
 	editDetails(m, func(r details) details { r.leaveCheck = f; return r })
 	drawnToAsk := !mustAsk && c.rng.IntN(c.table.Live()) < leaveCheckers
-	if mustAsk || (drawnToAsk && c.mayAsk(now, m)) {
+	// A leave message from a push/pull is not gossiped during the check either. But the check goes
+	// on if the rate limit forbids the ping, because many new members may really have left.
+	needsPing := !mustAsk && f.listed && !c.isVerified(now, m)
+	if mustAsk || ((drawnToAsk || needsPing) && c.mayAsk(now, m)) {
 		f.ask(c)
 	} else {
 		f.expires = f.expires.Add(c.gossipTick())
@@ -141,7 +143,7 @@ func (f *leaveCheck) onTimer(c *Core, now time.Time) {
 	}
 	if now.Before(f.expires) {
 		c.timers.Set(now, &f.timer, f.expires)
-		if f.seq != 0 || c.isVerified(now, f.member) || c.mayPingUnverified(now, f.member) {
+		if f.seq != 0 || c.isVerified(now, f.member) || c.mayPingUnverified(now, f.member, !f.listed) {
 			f.ask(c)
 		}
 		return

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -106,9 +107,9 @@ func TestRestartedMemberRefutesAboveAForgedIncarnation(t *testing.T) {
 }
 
 // Members that have just restarted are unverified, and a push/pull can still list their former
-// processes as left. More of them than the rate limit allows to ping must stay listed too.
+// processes as left. Each gets a ping, and is removed if it does not refute.
 func TestUnverifiedMemberIsNotRemovedByAPushPullWithoutAPing(t *testing.T) {
-	const members = 2 * admit.MaxUnverifiedQuestions
+	const members = 5 * admit.MaxUnverifiedQuestions
 	s, now := loneCore(func(p *swim.Params) { p.ProbeInterval = 0 })
 	var states []wire.NodeState
 	for i := range members {
@@ -122,9 +123,15 @@ func TestUnverifiedMemberIsNotRemovedByAPushPullWithoutAPing(t *testing.T) {
 	}
 	now = pass(s, now, time.Minute)
 	s.Merge(now, Origin{}, states)
-	pinged := countSent(s, wire.TypeDead, "restarted-")
-	pass(s, now, 5*time.Second)
-	if removed := s.table.Count(swim.Left); pinged != admit.MaxUnverifiedQuestions || removed != pinged {
-		t.Errorf("%d members are pinged and %d removed, want %d of each", pinged, removed, admit.MaxUnverifiedQuestions)
+	pinged := map[string]bool{}
+	observe(s, now, 2*maxLeaveCheckTime, func(fx *swim.Effects) {
+		for _, d := range fx.Datagrams {
+			if strings.HasPrefix(d.To.Name, "restarted-") && !s.Member(d.To.Name).Gone() {
+				pinged[d.To.Name] = true
+			}
+		}
+	})
+	if removed := s.table.Count(swim.Left); len(pinged) != members || removed != members {
+		t.Errorf("%d members are pinged and %d removed, want %d of each", len(pinged), removed, members)
 	}
 }
