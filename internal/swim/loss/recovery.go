@@ -150,6 +150,9 @@ func (d *Detector) planAttempt(now time.Time, s *subject) {
 // awaitTurn postpones the next check for recovery until this node's turn, as long as other nodes
 // repeat the loss report. Their probes carry the reports about all hidden members in rotation. If
 // the reports stop, few nodes hide the member, and this node must find the recovery itself.
+//
+// That costs most if a quarter of the nodes hide the member, as in a mixed cluster: about one check
+// per interval for every 40 members.
 func (d *Detector) awaitTurn(now time.Time, s *subject) {
 	rotation := time.Duration(max(1, len(d.hidden()))) * d.interval()
 	s.due = now.Add(min(s.turn.Sub(now), missedReports*rotation))
