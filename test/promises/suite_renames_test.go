@@ -44,6 +44,10 @@ func (s suite) buildAfterRenames(t *testing.T, folder string) (binary string, ta
 		taken = append(taken, files...)
 		binary, err = s.build(t, folder)
 	}
+	// A test may have been renamed too, so only their numbers can be compared.
+	if before, now := s.release.countTests(t, taken), s.code.countTests(t, taken); now < before {
+		return "", taken, fmt.Errorf("today's files have only %d of the %d released tests in %v", now, before, taken)
+	}
 	return binary, taken, nil
 }
 
@@ -52,8 +56,8 @@ func (s suite) isReplaced(file string) bool {
 	return slices.ContainsFunc(s.exceptions, func(e exception) bool { return e.verb != "test" && e.path == file })
 }
 
-// failingFiles returns the released files that the compiler's output names. If one has been renamed,
-// the new files of its folder come with it. One that is simply gone needs an exception.
+// failingFiles returns the released files that the compiler's output names, and the new name of each
+// that has been renamed. One that is simply gone needs an exception.
 func (s suite) failingFiles(t *testing.T, output string) (files []string) {
 	for _, file := range s.release.testCode(t) {
 		if s.isReplaced(file) || !strings.Contains(output, filepath.Join(filepath.Base(s.release.dir), file)+":") {
@@ -61,17 +65,41 @@ func (s suite) failingFiles(t *testing.T, output string) (files []string) {
 		}
 		if s.code.has(file) {
 			files = append(files, file)
-		} else if added := s.newFiles(t, path.Dir(file)); len(added) > 0 {
-			files = append(files, file)
-			files = append(files, slices.DeleteFunc(added, s.isReplaced)...)
+		} else if renamed := s.newName(t, file); renamed != "" {
+			files = append(files, file, renamed)
 		}
 	}
-	slices.Sort(files)
-	return slices.Compact(files)
+	return files
 }
 
-func (s suite) newFiles(t *testing.T, folder string) []string {
-	return slices.DeleteFunc(s.code.testCode(t), func(file string) bool { return path.Dir(file) != folder || s.release.has(file) })
+// newName returns the new file of the same folder that has over half of a released file's lines, or "".
+func (s suite) newName(t *testing.T, released string) string {
+	lines := strings.FieldsFunc(readFile(t, s.release.dir, released), func(r rune) bool { return r == '\n' })
+	slices.Sort(lines)
+	lines = slices.Compact(lines)
+	for _, file := range s.code.testCode(t) {
+		if path.Dir(file) != path.Dir(released) || s.release.has(file) {
+			continue
+		}
+		now := strings.Split(readFile(t, s.code.dir, file), "\n")
+		lost := slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return slices.Contains(now, line) })
+		if 2*len(lost) < len(lines) {
+			return file
+		}
+	}
+	return ""
+}
+
+var testFunction = regexp.MustCompile(`(?m)^func (Test|Example|Fuzz)`)
+
+// countTests returns how many tests those of the files have that are in the tree.
+func (tr *tree) countTests(t *testing.T, files []string) (n int) {
+	for _, file := range files {
+		if tr.has(file) {
+			n += len(testFunction.FindAllString(readFile(t, tr.dir, file), -1))
+		}
+	}
+	return n
 }
 
 var missingName = regexp.MustCompile(`(?:undefined:|no field or method|unknown field|in call to) (?:\S+\.)?(\w+)`)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -68,8 +67,8 @@ func Around(run func() int) { run() }
 		{"renamed otherwise than today's file says", list{"hidden", "other"}, nil, list{"do not compile"}},
 		{"public name renamed", list{"Start", "Begin"}, nil, list{"do not compile", "Start: removed"}},
 		{"both renamed", list{"hidden", "renamed", "Start", "Begin"}, nil, list{"do not compile", "Start: removed"}},
-		{"omitted file", list{"hidden", "renamed"}, []exception{{"omit", "export_test.go", ""}}, nil},
-		{"today's file", list{"hidden", "renamed"}, []exception{{"today", "export_test.go", ""}}, nil},
+		{"omitted file", list{"hidden", "other"}, []exception{{"omit", "export_test.go", ""}}, nil},
+		{"today's file", list{"hidden", "renamed"}, []exception{{"today", "export_test.go", ""}}, list{`export_test.go" is stale`}},
 		{
 			"stale", nil,
 			[]exception{{"test", ".", "TestFirst"}, {"test", ".", "TestGone"}, {"test", "gone", "TestA"}, {"omit", "export_test.go", ""}, {"today", "p.go", ""}},
@@ -103,37 +102,51 @@ func Around(run func() int) { run() }
 }
 
 func TestSuiteTakesOnlyTheFilesThatARenameNeeds(t *testing.T) {
-	sample := func(files map[string]string) *tree {
+	type files = map[string]string
+	sample := func(t *testing.T, all ...files) *tree {
 		dir := t.TempDir()
 		writeFile(t, dir, "go.mod", "module "+project+"\ngo 1.26\n")
-		for name, text := range files {
-			writeFile(t, dir, name, "package "+filepath.Base(filepath.Join("p", filepath.Dir(name)))+"\n"+text)
+		for _, some := range all {
+			for name, text := range some {
+				writeFile(t, dir, name, "package "+filepath.Base(filepath.Join("p", filepath.Dir(name)))+"\n"+text)
+			}
 		}
 		return newTree("sample", dir)
 	}
-	const inner = `import "` + project + `/internal/inner"` + "\n"
-	s := suite{
-		release: sample(map[string]string{
-			"p.go":                    "const Rule, deaf = 1, 1",
-			"internal/inner/inner.go": "const Deaf = 1",
-			"deaf_test.go":            "const moved = deaf",
-			"inner_test.go":           inner + "const used = inner.Deaf + oldHelper",
-			"helper_test.go":          "const oldHelper = 1",
-			"rule_test.go":            "const rule = Rule",
-		}),
-		code: sample(map[string]string{
-			"p.go":                    "const Rule, isolated = 1, 1",
-			"internal/inner/inner.go": "const Isolated = 1",
-			"isolation_test.go":       "const moved = isolated",
-			"inner_test.go":           inner + "const used = inner.Isolated + newHelper",
-			"helper_test.go":          "const newHelper = 1",
-			"rule_test.go":            "const rewritten = Rule",
-		}),
+	const (
+		inner = `import "` + project + `/internal/inner"` + "\n"
+		test  = "import \"testing\"\nfunc TestMoved(t *testing.T) {\n}\n"
+	)
+	release := sample(t, files{
+		"p.go":                    "const Rule, old = 1, 1",
+		"internal/inner/inner.go": "const Old = 1",
+		"old_test.go":             test + "const moved = old",
+		"inner_test.go":           inner + "const used = inner.Old + oldHelper",
+		"helper_test.go":          "const oldHelper = 1",
+		"rule_test.go":            "const rule = Rule",
+	})
+	renamed := files{
+		"p.go":                    "const Rule, renamed = 1, 1",
+		"internal/inner/inner.go": "const Renamed = 1",
+		"inner_test.go":           inner + "const used = inner.Renamed + newHelper",
+		"helper_test.go":          "const newHelper = 1",
+		"rule_test.go":            "const rewritten = Rule",
+		"unrelated_test.go":       "import \"testing\"\nfunc TestOther(*testing.T) {}",
 	}
-	_, taken, err := s.buildAfterRenames(t, ".")
-	must(t, err)
-	want := []string{"deaf_test.go", "inner_test.go", "isolation_test.go", "helper_test.go"}
-	if !slices.Equal(taken, want) {
-		t.Errorf("the suite takes %q from today's tree, want %q", taken, want)
+	for name, tc := range map[string]struct {
+		files files
+		want  string
+	}{
+		"renamed file": {files{"renamed_test.go": test + "const moved = renamed"}, "[inner_test.go old_test.go renamed_test.go helper_test.go] <nil>"},
+		"deleted file": {nil, "undefined: old"},
+		"deleted test": {files{"old_test.go": "const moved = renamed"}, "only 0 of the 1 released tests"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := suite{release: release, code: sample(t, renamed, tc.files)}
+			_, taken, err := s.buildAfterRenames(t, ".")
+			if got := fmt.Sprint(taken, err); !strings.Contains(got, tc.want) {
+				t.Errorf("the files taken and the error are %s, want %q", got, tc.want)
+			}
+		})
 	}
 }

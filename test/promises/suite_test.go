@@ -193,7 +193,7 @@ func (s suite) checkExceptions(t *testing.T, chosen []string) error {
 
 func (s suite) compiles(t *testing.T, folders []string) bool {
 	for _, folder := range folders {
-		if _, err := s.build(t, folder); err != nil {
+		if _, _, err := s.buildAfterRenames(t, folder); err != nil {
 			return false
 		}
 	}
