@@ -25,6 +25,7 @@ const (
 	ignoredNew   = "ignoreOld takes an event clock that is ahead of a sender's"
 	gossipMissed = "gossip skips a member that is not yet verified, and the next push/pull is over 30 s away"
 	earlyMissed  = "a new member gets Missed when a sender returns from a partition"
+	outdatedList = "a member without UDP gives a new one its outdated list, and gossip goes to members that have left"
 	missedStops  = "a member that has missed the stop of most others seldom probes one that runs"
 )
 
@@ -33,6 +34,7 @@ var knownDays = []struct{ file, cause string }{
 	{"26.txt", ignoredNew},
 	{"179878492900008.txt", gossipMissed},
 	{"12310096.txt", earlyMissed},
+	{"270300184.txt", outdatedList},
 	{"missed-stops.txt", missedStops},
 }
 
@@ -76,7 +78,7 @@ func (w *world) noteKnown(cause, format string, args ...any) {
 // isBehindJoinClock reports whether a new event looks old to a receiver that has joined with
 // ignoreOld. An earlier event must explain that: the sender lacks it, and has therefore used the
 // same Lamport time. Either a fault has kept it from the sender, or the sender has started later, and
-// joined a seed that had restarted too.
+// found only seeds that had restarted too.
 func (w *world) isBehindJoinClock(d delivery) bool {
 	if d.eventTime == 0 || d.eventTime >= d.to.joinClock {
 		return false
@@ -87,7 +89,7 @@ func (w *world) isBehindJoinClock(d delivery) bool {
 		if earlier.eventTime != d.eventTime || earlier.at > d.at || other == sender {
 			return false
 		}
-		if earlier.at < sender.started && w.hadNewSeed(sender) {
+		if earlier.at < sender.started && !w.hadOldSeed(sender) {
 			return true
 		}
 		return slices.ContainsFunc(w.faults(earlier.at), func(f scenario.Fault) bool {
@@ -97,10 +99,11 @@ func (w *world) isBehindJoinClock(d delivery) bool {
 	})
 }
 
-// hadNewSeed reports whether another seed has started in the minute before r was ready.
-func (w *world) hadNewSeed(r *replica) bool {
+// hadOldSeed reports whether r could join a seed that had been running without a fault for a minute.
+func (w *world) hadOldSeed(r *replica) bool {
+	since := r.started - time.Minute
 	return slices.ContainsFunc(w.replicas, func(s *replica) bool {
-		return s != r && w.isSeed(s) && s.started <= r.ready && s.started > r.ready-time.Minute
+		return w.isSeed(s) && s.started < since && s.stopping > r.ready && !w.hadFault(s, since)
 	})
 }
 
@@ -159,9 +162,13 @@ func separates(f scenario.Fault, a, b *replica) bool {
 
 // noteMissedStops records whether r still lists a replica that has stopped during a fault of r,
 // together with over four in five of all. Only an ack begins the repair of a member list, and few of
-// r's probes get one. Until then r does not count as healthy.
+// r's probes get one. Until then, and for ten minutes at most, r does not count as healthy.
 func (w *world) noteMissedStops(r *replica) {
-	for _, f := range w.faults(r.started) {
+	isRunningSeed := func(s *replica) bool { return s != r && s.stopping == never && w.isSeed(s) }
+	if !w.has("seeds", "first") && slices.ContainsFunc(w.replicas, isRunningSeed) { // seeds.Follow finds it
+		return
+	}
+	for _, f := range w.faults(max(r.started, w.now()-10*time.Minute)) {
 		if !isOutage(f) || !w.hits(f, r.host) {
 			continue
 		}
@@ -189,4 +196,24 @@ func (w *world) noteMissedStops(r *replica) {
 			w.noteKnown(missedStops, "%d of %d replicas have stopped by %v, and %v lists %d of them", stopped, ran, end, r, listed)
 		}
 	}
+}
+
+// hasOutdatedList reports whether most members that r lists had stopped before its start, while
+// another replica receives no UDP, and so has missed their leave messages.
+func (w *world) hasOutdatedList(r *replica) bool {
+	listed, stopped := 0, 0
+	for _, other := range w.replicas {
+		if r.peer(other).node == nil {
+			continue
+		}
+		listed++
+		if other.stopping < r.started {
+			stopped++
+		}
+	}
+	lacksUDP := func(other *replica) bool {
+		in, _ := w.lossOf(other, r.started)
+		return in == 1 && other.ended > r.started
+	}
+	return 2*stopped > listed && slices.ContainsFunc(w.replicas, lacksUDP)
 }

@@ -288,6 +288,9 @@ func (w *world) checkDeliveries(healthy []*replica) {
 		case w.isBehindJoinClock(d):
 			w.noteIgnored(d)
 			delete(w.ledger.owed, d)
+		case d.astray:
+			w.noteKnown(outdatedList, "%v lacks the event of %v at %v", d.to, sender, d.at)
+			delete(w.ledger.owed, d)
 		case w.awaitsPushPull(d):
 			w.noteKnown(gossipMissed, "only %v lacks the event of %v at %v", d.to, sender, d.at)
 			w.ledger.late = d
