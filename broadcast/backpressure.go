@@ -2,6 +2,8 @@ package broadcast
 
 import "time"
 
+// The manual describes this under "Backpressure for broadcasts" in docs/protocol.md.
+
 // Backpressure keeps fast senders from overrunning slow members. It works from hop to hop. Each ack
 // reports how many bytes wait in the peer's outbox. While that exceeds this node's own outbox by
 // more than window, this node drops to the normal rate. Its own outbox then grows and slows the

@@ -8,6 +8,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
+// These tests cover "Backpressure for broadcasts" in docs/protocol.md.
+
 // offerLoad lets the members try to send 1,000 bytes in each millisecond, and returns how many messages they have sent.
 func (c *cluster) offerLoad(d time.Duration, senders ...*member) (sent int) {
 	for i := range int(d / time.Millisecond) {

@@ -10,6 +10,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
+// The manual describes this under "Broadcasts from an isolated node" in docs/protocol.md.
+
 // A node with a bad link may declare all other members dead. Rejoining needs TCP, which can fail
 // for hours at a loss rate that repeated UDP packets still overcome. Meanwhile the node's messages
 // would expire, and every healthy member would call Missed. So a node that is alone offers its

@@ -9,6 +9,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
+// These tests cover "Broadcasts from an isolated node" in docs/protocol.md.
+
 // isolate lets m0 and the others declare each other dead. Then UDP works with that loss, but a join does not.
 func (c *cluster) isolate(loss float64) *member {
 	c.lose("m0", 1, 1)

@@ -14,6 +14,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
+// These tests cover "Short outages" in docs/protocol.md.
+
 // The events must arrive in every run, but docs/limits.md bounds the load only "usually", so the
 // median is checked. Each member draws the time and the peer of its repairs, and a repair is two
 // push/pulls, of which the first only reads. So five members that happen to choose one peer in one

@@ -10,6 +10,8 @@ import (
 	"time"
 )
 
+// These tests cover "A blocked log" in docs/protocol.md.
+
 type writerFunc func(line string)
 
 func (f writerFunc) Write(p []byte) (int, error) {

@@ -19,6 +19,8 @@ import (
 	"github.com/swimguard/memberlist/internal/problem"
 )
 
+// The manual describes the dropping of lines under "A blocked log" in docs/protocol.md.
+
 // valueMax bounds each value in a line, in bytes, because names and errors may come from the
 // network.
 const valueMax = 4096

@@ -13,6 +13,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
+// These tests cover "Gray failures" in docs/protocol.md.
+
 var graySeeds = flag.Uint64("sim.gray", 0, "with how many seeds to run each gray failure")
 
 // grayRun is a cluster whose first members get sick. It records the events at the healthy ones.

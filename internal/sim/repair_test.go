@@ -14,6 +14,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover "Missed updates" in docs/protocol.md.
+
 // countRepairs counts the repairs from now on, by the name of the member that is dialed.
 func (c *Cluster) countRepairs() map[string]int {
 	dialed := map[string]int{}

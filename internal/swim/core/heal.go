@@ -7,6 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
+// The manual describes this under "Joining and healing" in docs/protocol.md.
+
 // This file reconnects to lost members and seeds, so that a cluster merges again after a partition.
 // A lost member is a failed one that may come back. Package heal decides whom to try and when; this
 // file sends the pings and starts the push/pulls.

@@ -7,6 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
+// The manual describes this under "Avoiding false positives" in docs/protocol.md.
+
 // This file keeps a node from blaming other members for its own faults. Package health detects
 // three conditions, and this file acts on them.
 //

@@ -7,6 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// The manual describes this under "Returning from isolation" in docs/protocol.md.
+
 // A node that was cut off or paused for minutes still lists the members that have gone meanwhile.
 // The other members have forgotten those, or have joined later. If this node's list brought them
 // back, every member would list them until a new suspicion expired.

@@ -9,6 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover "Returning from isolation" in docs/protocol.md.
+
 // MayMerge takes a table of one entry for that of a new node, also from another cluster.
 func TestSilentNodeDoesNotLookAlone(t *testing.T) {
 	s, now := crowdedCore(5, nil)

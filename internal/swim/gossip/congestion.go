@@ -2,6 +2,8 @@ package gossip
 
 import "time"
 
+// The manual describes this under "A slow transport" in docs/protocol.md.
+
 // A custom transport may open a connection for each packet. When it is slow or fails, more packets
 // make that worse. So the program's broadcasts are then gossiped in fewer, fuller packets, unless
 // updates about members travel with them. Each broadcast is still sent as often, and no full packet

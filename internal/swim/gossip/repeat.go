@@ -6,6 +6,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
+// The manual describes this under "Short outages" in docs/protocol.md.
+
 // The transmissions of a node's own update follow each other within milliseconds, and no other node
 // has the update yet. A short outage of the node's link would lose them all. So the node sends one
 // more round after a GossipInterval, and a last one swim.ShortOutage after that:

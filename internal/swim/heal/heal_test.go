@@ -11,6 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
 
+// These tests cover "Joining and healing" in docs/protocol.md.
+
 // loneSearch is the search of a node called "me" that knows nobody, at 10.0.0.1.
 func loneSearch() (*Search, time.Time) {
 	p, now := swim.LAN(), time.Unix(1_800_000_000, 0)

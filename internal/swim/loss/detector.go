@@ -11,6 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// The manual describes this under "Gray failures" in docs/protocol.md.
+
 // Detector finds the members that lose most of their packets, so that they can be removed from
 // Members. After each input, the core must call Run at the time that Next returns.
 type Detector struct {

@@ -12,6 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover "Gray failures" in docs/protocol.md.
+
 // This file tests how a gray failure is detected, and how it ends.
 
 // node is the Detector of m00. Unless answer is changed, each member that it checks loses five pings of six, and all streams.

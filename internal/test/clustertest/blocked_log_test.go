@@ -11,6 +11,8 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
+// These tests cover "A blocked log" in docs/protocol.md.
+
 // blockingWriter holds up all lines of a Logger while blocked is set, until the test ends.
 type blockingWriter struct {
 	logger  *log.Logger

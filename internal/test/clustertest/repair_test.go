@@ -14,6 +14,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
+// These tests cover "Missed updates" in docs/protocol.md.
+
 // refuseName is an AliveDelegate that refuses one member.
 type refuseName string
 

@@ -15,6 +15,8 @@ import (
 	"github.com/swimguard/memberlist/ring"
 )
 
+// These tests cover "Slow members" in docs/protocol.md.
+
 // shardedCluster has a ring on each member. Its faults concern m0.
 type shardedCluster struct {
 	*testing.T

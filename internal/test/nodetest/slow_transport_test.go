@@ -14,6 +14,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
+// These tests cover "A slow transport" in docs/protocol.md.
+
 // slowConfig returns the Config of a node whose transport takes 200 ms for each packet,
 // like a transport that dials for each packet.
 func slowConfig(network *memberlist.MockNetwork, name string) *memberlist.Config {

@@ -13,6 +13,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
+// These tests cover "Returning from isolation" in docs/protocol.md.
+
 // lan starts members with the default settings on a network in memory.
 type lan struct {
 	*memberlisttest.Network

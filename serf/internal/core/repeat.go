@@ -9,6 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
+// The manual describes this under "Short outages" in docs/protocol.md.
+
 // A short outage of this node's link can lose all transmissions of its own event or query.
 // Normally, other members soon gossip the message back to this node. So a message that has not come
 // back is queued once more.
