@@ -175,13 +175,27 @@ func (c *Cluster) countSent(n *Node, about string, msg []byte) {
 	n.timesSent[string(msg)] = s
 	limit := n.transmitLimit()
 	m := n.Core.Member(about)
-	if number, transmits := m.Update(); s.number != number && c.isQueuedUpdate(m, string(msg)) {
+	switch number, transmits := m.Update(); {
+	case s.number != number && c.isQueuedUpdate(m, string(msg)):
 		// The same message was queued again in this step, so allow for its new transmissions.
 		limit += transmits
+	case number == 0 && isLeaveMessage(msg):
+		// A leave check queues its message a second time, and that update may have ended in this
+		// step too.
+		limit *= 2
 	}
 	if s.times > limit {
 		c.broken(n, "sends %q the %d. time of %d", messageText(msg), s.times, limit)
 	}
+}
+
+func isLeaveMessage(msg []byte) bool {
+	if wire.Type(msg[0]) != wire.TypeDead {
+		return false
+	}
+	var d wire.Dead
+	_, err := d.Decode(msg[1:])
+	return err == nil && string(d.From) == string(d.Node)
 }
 
 // isQueuedUpdate reports whether msg is the queued update about m.
