@@ -5,7 +5,7 @@ package health
 const streak = 3
 
 // streaks counts the probes that were answered only over TCP, and the acks from peers that do not
-// list this node. Only the status report uses the counts; the protocol does not.
+// list this node. The status report uses both counts, and the first also causes extra push/pulls.
 type streaks struct{ overStream, unknown int8 }
 
 // CountAck counts an ack over UDP. unknown means that this node is missing from the sender's member

@@ -109,3 +109,24 @@ func TestRepairSendsNoUserState(t *testing.T) {
 		})
 	}
 }
+
+// Gossip and the checksums in probes travel by UDP. A member that receives none must still learn of
+// a leave before the others have reaped that member, or its list would bring the member back.
+func TestMemberWithoutUDPLearnsOfALeaveBeforeItIsReaped(t *testing.T) {
+	testkit.Long(t)
+	inCluster(t, 70, nil, func(t *testing.T, c *cluster) {
+		blocked := c.members[1]
+		c.network.SetLink(memberlisttest.Any, blocked.name, faults{Latency: time.Millisecond, Loss: 1})
+		c.settle(10 * time.Second)
+		for range 4 {
+			leaver := c.remove(2)
+			if err := leaver.Leave(5 * time.Second); err != nil {
+				t.Fatal("Leave:", err)
+			}
+			leaver.Shutdown()
+			reaping := memberlist.DefaultLANConfig().GossipToTheDeadTime
+			c.until(reaping, blocked.name+" has removed "+leaver.name, func() bool { return blocked.lookup(leaver.name) == nil })
+			blocked.told(t, leaver.name, "join leave")
+		}
+	})
+}
