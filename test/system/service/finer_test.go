@@ -248,7 +248,7 @@ func (w *world) checkLeader() {
 		if r.ready <= since {
 			members++
 		}
-		if r.ready > since || r.stopping != never {
+		if r.ready > since || r.stopping != never || w.isOnProbation(r, since) {
 			lost[r.host] = true
 		}
 	}
@@ -257,6 +257,12 @@ func (w *world) checkLeader() {
 	if w.lasts("leader", hasQuorum && w.leader == nil) {
 		w.violate(quorumLeads, "%d of %d replicas have no fault, and none leads", members-len(lost), members)
 	}
+}
+
+// isOnProbation reports whether a replica is outside the view because of an earlier fault. After a
+// second expulsion it waits for ten leases, and cannot be a voter meanwhile.
+func (w *world) isOnProbation(r *replica, since time.Duration) bool {
+	return w.hadFault(r, since-10*w.lease()) && r.group.Status().Role == "outside"
 }
 
 // checkKeys follows a step of a rotation that has reported success on the replica at.

@@ -114,10 +114,10 @@ func (w *world) noteIgnored(d delivery) {
 
 // awaitsPushPull reports whether an event has reached all healthy replicas but one that had just
 // joined, and whose regular push/pull can still bring it. For ten probe intervals, a new member gets
-// gossip only from those whose pings it has answered. That rarely fails, so a second event in a day
-// is a violation.
+// gossip only from those whose pings it has answered. That rarely fails, so a second late event
+// at the same replica is a violation.
 func (w *world) awaitsPushPull(d delivery) bool {
-	isSecond := w.ledger.late != delivery{} && w.ledger.late != d
+	isSecond := d.to.late != nil && d.to.late != d.write
 	wasNew := d.at-d.to.joined <= 10*d.to.conf.ProbeInterval
 	if d.eventTime == 0 || d.eventTime < d.to.joinClock || !wasNew || isSecond {
 		return false

@@ -48,7 +48,6 @@ type ledger struct {
 	owed       map[delivery]bool
 	received   map[delivery]bool
 	missed     map[delivery]bool // has explained a call of Missed
-	late       delivery          // see awaitsPushPull
 	token      uint64
 	holder     *replica      // of token
 	ledAt      time.Duration // when there was a leader last
@@ -293,7 +292,7 @@ func (w *world) checkDeliveries(healthy []*replica) {
 			delete(w.ledger.owed, d)
 		case w.awaitsPushPull(d):
 			w.noteKnown(gossipMissed, "only %v lacks the event of %v at %v", d.to, sender, d.at)
-			w.ledger.late = d
+			d.to.late = d.write
 			delete(d.to.stale, d.write) // the event is still owed
 		default:
 			w.violate(delivered, "%v lacks the message of %v at %v", d.to, sender, d.at)

@@ -91,6 +91,7 @@ var planted = []struct {
 		Old:  "defer mine.endLease(nil)",
 		New:  "defer mine.endLease(nil); if isPlanted { <-held.Done(); return nil }",
 	}}},
+	{"the leader's job never starts", 1, quorumLeads, nil}, // with the edit above
 	{"Missed is never called", 0, staleCache, []plantfault.Edit{{
 		File: "broadcast/history.go",
 		Old:  "if len(h.missed) < spareSenders {",
