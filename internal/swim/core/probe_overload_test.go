@@ -403,3 +403,23 @@ func TestLagFadesSlowlyWhileAMemberIsSuspect(t *testing.T) {
 		t.Errorf("the lag is %v after another one, with a suspect", lagOf(s))
 	}
 }
+
+// An overloaded node drops acks, so it can look like one that receives no UDP.
+func TestOverloadedNodeSyncsNoSoonerWhenOnlyTCPAnswers(t *testing.T) {
+	for lag, want := range map[time.Duration]bool{0: true, time.Second: false} {
+		s, now := crowdedCore(40, nil)
+		s.p.PushPullInterval = 30 * time.Second
+		s.pushPullAt(now, now.Add(time.Minute))
+		for range 3 {
+			s.health.CountStreamAck()
+		}
+		setLag(s, lag)
+		p := s.roundsProbe
+		p.pingOverStream(s, now)
+		s.Dialed(now, p.stream, true)
+		p.endUnacked(s, now)
+		if got := s.reconcile.Extra(); got != want {
+			t.Errorf("lag %v: an extra push/pull is planned: %v, want %v", lag, got, want)
+		}
+	}
+}
