@@ -22,11 +22,12 @@ import (
 
 // The causes.
 const (
-	ignoredNew   = "ignoreOld takes an event clock that is ahead of a sender's"
-	gossipMissed = "gossip skips a member that is not yet verified, and the next push/pull is over 30 s away"
-	earlyMissed  = "a new member gets Missed when a sender returns from a partition"
-	outdatedList = "a member without UDP gives a new one its outdated list, and gossip goes to members that have left"
-	missedStops  = "a member that has missed the stop of most others seldom probes one that runs"
+	ignoredNew     = "ignoreOld takes an event clock that is ahead of a sender's"
+	gossipMissed   = "gossip skips a member that is not yet verified, and the next push/pull is over 30 s away"
+	earlyMissed    = "a new member gets Missed when a sender returns from a partition"
+	outdatedList   = "a member without UDP gives a new one its outdated list, and gossip goes to members that have left"
+	missedStops    = "a member that has missed the stop of most others seldom probes one that runs"
+	unansweredSeed = "a seed that has lost all its members during an outage gives a new one its outdated list"
 )
 
 // knownDays are the days in testdata, with the failure that some of their runs have.
@@ -36,6 +37,7 @@ var knownDays = []struct{ file, cause string }{
 	{"12310096.txt", earlyMissed},
 	{"270300184.txt", outdatedList},
 	{"missed-stops.txt", missedStops},
+	{"310200152.txt", unansweredSeed},
 }
 
 var knownFlag = flag.Bool("known", false, "run the days of the known failures, which takes minutes")
@@ -216,4 +218,26 @@ func (w *world) hasOutdatedList(r *replica) bool {
 		return in == 1 && other.ended > r.started
 	}
 	return 2*stopped > listed && slices.ContainsFunc(w.replicas, lacksUDP)
+}
+
+// unansweredSeedWith returns a seed that still lists a replica which has ended during the seed's
+// outage, or nil. Each member that the seed knew must have stopped, or have been declared dead by it.
+// None answers its pings then, as if UDP were blocked, so a replica that joins gets its whole list.
+func (w *world) unansweredSeedWith(gone *replica) *replica {
+	for _, f := range w.faults(gone.ended) {
+		end := f.At + f.Lasts
+		hasJustEnded := end <= w.now() && w.now() < end+w.catchUpTime(f.Lasts)
+		joinsSince := func(r *replica) bool { return r.ready >= end }
+		if !isOutage(f) || f.At > gone.ended || !hasJustEnded || !slices.ContainsFunc(w.running(), joinsSince) {
+			continue
+		}
+		for _, seed := range w.running() {
+			canAnswer := func(r *replica) bool { return r != seed && r.started < f.At && seed.failures[r.name] == 0 }
+			isOutdated := w.isSeed(seed) && w.hits(f, seed.host) && seed.peer(gone).node != nil
+			if isOutdated && !slices.ContainsFunc(w.running(), canAnswer) {
+				return seed
+			}
+		}
+	}
+	return nil
 }

@@ -196,9 +196,15 @@ func (w *world) checkReturn(at, r *replica) {
 	}
 	due := w.now() - w.removalTime()
 	isLongGone := r.ended <= due && w.staysHealthy(at, due)
-	if (at.peer(r).gone || isLongGone) && slices.Contains(w.healthy(), at) {
-		w.violate(staysGone, "%v has ended at %v, and %v reports its join", r, r.ended, at)
+	mustStayGone := (at.peer(r).gone || isLongGone) && slices.Contains(w.healthy(), at)
+	if !mustStayGone {
+		return
 	}
+	if seed := w.unansweredSeedWith(r); seed != nil {
+		w.noteKnown(unansweredSeed, "%v has missed the end of %v, and %v reports its join", seed, r, at)
+		return
+	}
+	w.violate(staysGone, "%v has ended at %v, and %v reports its join", r, r.ended, at)
 }
 
 func (w *world) isSeed(r *replica) bool { return w.fixedSeeds() == 0 || r.host < w.fixedSeeds() }
