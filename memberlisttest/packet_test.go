@@ -349,7 +349,7 @@ func TestCutAnyMakesMuteOrIsolated(t *testing.T) {
 		n.Mend("a", memberlisttest.Any)
 		n.Cut(memberlisttest.Any, "a")
 		send(t, a, b, "said")
-		send(t, b, a, "deaf")
+		send(t, b, a, "lost")
 		expect(t, b, "said")
 		expect(t, a)
 	})

@@ -551,7 +551,7 @@ func massJoin(t *testing.T, tr trust, seed uint64) (took time.Duration, bytes in
 	return took, bytes
 }
 
-func TestJoinStormWithIdentities(t *testing.T) {
+func TestMassJoinWithIdentities(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)
 	massJoin(t, noKeys, 1)

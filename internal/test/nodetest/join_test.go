@@ -177,20 +177,20 @@ func TestNewcomersAreConfirmed(t *testing.T) {
 		if Find(a, "b") == nil || Find(b, "a") == nil || a.NumMembers() != 2 {
 			t.Errorf("a sees %v, b sees %v", a.Members(), b.Members())
 		}
-		isolated := Start(t, MockConfig(&network, "deaf"))
+		isolated := Start(t, MockConfig(&network, "isolated"))
 		at := isolated.LocalNode()
 		isolated.Shutdown()
-		ghost := wire.Alive{Incarnation: 1, Node: []byte("deaf"), Addr: at.Addr, Port: at.Port, Vsn: []byte{1, 5, 2, 0, 0, 0}}
+		ghost := wire.Alive{Incarnation: 1, Node: []byte("isolated"), Addr: at.Addr, Port: at.Port, Vsn: []byte{1, 5, 2, 0, 0, 0}}
 		Tell(a, ghost)
 		time.Sleep(time.Minute)
-		if Find(a, "deaf") != nil {
+		if Find(a, "isolated") != nil {
 			t.Errorf("a member that never answered is listed: %v", a.Members())
 		}
 		calls := d.Take()
 		if want := "NotifyJoin b"; !slices.Contains(calls, want) {
 			t.Errorf("events %q, want %q", calls, want)
 		}
-		for _, not := range []string{"NotifyJoin deaf", "NotifyLeave deaf"} {
+		for _, not := range []string{"NotifyJoin isolated", "NotifyLeave isolated"} {
 			if slices.Contains(calls, not) {
 				t.Errorf("events %q", calls)
 			}

@@ -55,7 +55,7 @@ var checks = []part{
 	// The CPU time for one packet, in both versions of the encryption.
 	{"encryption", "quiet", "go test -run '^$' -bench BenchmarkSealing -cpu 1 ./internal/shell/packet", 1},
 	// A mass start with and without identities.
-	{"identities", "computes", "go test ./internal/test/clustertest -v -run TestJoinStormWithIdentities", 1},
+	{"identities", "computes", "go test ./internal/test/clustertest -v -run TestMassJoinWithIdentities", 1},
 	// The costs of UDP, TCP, TLS and QUIC on loopback.
 	{"connections", "quiet", "go test -C quictransport -run '^$' -bench . -benchtime 2000x", 1},
 }

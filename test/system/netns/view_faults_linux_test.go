@@ -23,15 +23,15 @@ var (
 	viewStop = viewFault{"SIGSTOP",
 		func(_ *viewGroup, h *host, _ []*host) { h.signal(syscall.SIGSTOP) },
 		func(_ *viewGroup, h *host) { h.signal(syscall.SIGCONT) }}
-	viewDeaf = viewFault{"deafness",
+	viewIsolated = viewFault{"isolation",
 		func(_ *viewGroup, h *host, others []*host) { h.dropIn("ip saddr " + addressSet(others)) },
 		func(_ *viewGroup, h *host) { h.pass() }}
 	viewMute = viewFault{"muteness",
 		func(_ *viewGroup, h *host, others []*host) { h.dropOut("ip daddr " + addressSet(others)) },
-		viewDeaf.undo}
+		viewIsolated.undo}
 	viewPartition = viewFault{"partition",
-		func(g *viewGroup, h *host, others []*host) { viewDeaf.hit(g, h, others); viewMute.hit(g, h, others) },
-		viewDeaf.undo}
+		func(g *viewGroup, h *host, others []*host) { viewIsolated.hit(g, h, others); viewMute.hit(g, h, others) },
+		viewIsolated.undo}
 )
 
 func addressSet(hosts []*host) string {
@@ -81,7 +81,7 @@ func (g *viewGroup) restartMost() {
 // storm lets each fault begin during the one before it, and waits for nothing. So faults meet
 // elections, changes of the voter set, and leases that are about to end.
 func (g *viewGroup) storm(faults int) {
-	kinds := []viewFault{viewKill, viewKill, viewStop, viewStop, viewPartition, viewPartition, viewDeaf, viewMute}
+	kinds := []viewFault{viewKill, viewKill, viewStop, viewStop, viewPartition, viewPartition, viewIsolated, viewMute}
 	var victims []*host
 	undoLast := func() {}
 	for range faults {
