@@ -34,10 +34,20 @@ func (w *world) oldUpdateTime() time.Duration {
 }
 
 // harmless reports whether a fault must not hurt the nodes that it names. A transport that is
-// quicker than half a ProbeTimeout and loses little is no excuse.
-func harmless(f *scenario.Fault) bool {
-	return slices.Contains([]string{"callbacks", "rival", "forge", "lie", "report", "meta"}, f.Verb) ||
-		f.Verb == "writes" && f.By <= 200*time.Millisecond && f.Share <= 0.05
+// quicker than half a ProbeTimeout and loses little is no excuse, except during an attack: SECURITY.md
+// says that forged messages can remove a slow member.
+func (w *world) harmless(f *scenario.Fault) bool {
+	if f.Verb == "writes" {
+		return f.By <= 200*time.Millisecond && f.Share <= 0.05 && !w.overlapsAttack(f)
+	}
+	return slices.Contains([]string{"callbacks", "rival", "forge", "lie", "report", "meta"}, f.Verb)
+}
+
+func (w *world) overlapsAttack(f *scenario.Fault) bool {
+	return slices.ContainsFunc(w.run.Faults, func(other scenario.Fault) bool {
+		isAttack := other.Verb == "forge" || other.Verb == "lie"
+		return isAttack && other.At < f.At+f.Lasts && f.At < other.At+other.Lasts
+	})
 }
 
 // calmSince returns when the last fault ended that troubled one of these nodes, or epoch if
@@ -47,7 +57,7 @@ func (w *world) calmSince(nodes ...*node) time.Time {
 	for _, n := range nodes {
 		numbers = append(numbers, n.i)
 	}
-	return epoch.Add(w.run.CalmSince(time.Since(epoch), harmless, numbers...))
+	return epoch.Add(w.run.CalmSince(time.Since(epoch), w.harmless, numbers...))
 }
 
 // wellTogether returns for how long nothing has troubled either process, and whether that
