@@ -123,6 +123,9 @@ func TestUnverifiedMemberIsNotRemovedByAPushPullWithoutAPing(t *testing.T) {
 	}
 	now = pass(s, now, time.Minute)
 	s.Merge(now, Origin{}, states)
+	if got := len(s.fx.Datagrams); got != admit.MaxUnverifiedQuestions {
+		t.Errorf("%d members are pinged at once, want %d", got, admit.MaxUnverifiedQuestions)
+	}
 	pinged := map[string]bool{}
 	observe(s, now, 2*maxLeaveCheckTime, func(fx *swim.Effects) {
 		for _, d := range fx.Datagrams {
