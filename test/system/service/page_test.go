@@ -126,11 +126,10 @@ func (w *world) checkFailed(at *replica, relies bool) {
 // noteReachable follows the end of a fault. A replica may fail again before the next check, and the
 // others then get the whole time to remove it.
 func (w *world) noteReachable() {
-	running := w.running()
-	for _, at := range running {
+	for _, at := range w.running() {
 		cutOff := w.cutOffFrom(at)
-		for _, r := range running {
-			if !cutOff[r.host] {
+		for _, r := range w.replicas {
+			if r.ended == never && !cutOff[r.host] { // also one that is leaving
 				at.peer(r).failed = wait{}
 			}
 		}
