@@ -97,6 +97,18 @@ func (w *world) flaps(r, at *replica) bool {
 	return !why.HeldUntil.IsZero()
 }
 
+// missesRecovery reports whether the replica at still hides r for packet loss, although another
+// has already listed it again. It has then missed the announcement, and waits five probe intervals
+// for each hidden member before its own test. With the WAN profile, only the page's limit allows that.
+func (w *world) missesRecovery(r, at *replica) bool {
+	if !w.has("timing", "wan") {
+		return false
+	}
+	why, _ := at.list.Explain(r.name)
+	listsAgain := func(other *replica) bool { return other.failures[r.name] > 0 && other.peer(r).node != nil }
+	return why.LossPercent > 0 && slices.ContainsFunc(w.running(), listsAgain)
+}
+
 // hasSeed reports whether one of the replicas is a seed.
 func (w *world) hasSeed(replicas []*replica) bool {
 	return w.fixedSeeds() == 0 || slices.ContainsFunc(replicas, w.isSeed)
@@ -127,7 +139,7 @@ func (w *world) checkLists(answering []*replica) {
 			if isRight && p.unlisted == 0 {
 				continue
 			}
-			if w.flaps(r, at) || !p.unlisted.lasts(!isRight) {
+			if w.flaps(r, at) || w.missesRecovery(r, at) || !p.unlisted.lasts(!isRight) {
 				continue
 			}
 			if isListed {

@@ -27,6 +27,7 @@ const (
 	earlyMissed    = "a new member gets Missed when a sender returns from a partition"
 	outdatedList   = "a member without UDP gives a new one its outdated list, and gossip goes to members that have left"
 	missedStops    = "a member that has missed the stop of most others seldom probes one that runs"
+	lateSync       = "a member without UDP sends its whole list before it has learned of a stop"
 	unansweredSeed = "a seed that has lost all its members during an outage gives a new one its outdated list"
 )
 
@@ -38,6 +39,7 @@ var knownDays = []struct{ file, cause string }{
 	{"270300184.txt", outdatedList},
 	{"missed-stops.txt", missedStops},
 	{"310200152.txt", unansweredSeed},
+	{"310100049.txt", lateSync},
 }
 
 var knownFlag = flag.Bool("known", false, "run the days of the known failures, which takes minutes")
@@ -218,6 +220,18 @@ func (w *world) hasOutdatedList(r *replica) bool {
 		return in == 1 && other.ended > r.started
 	}
 	return 2*stopped > listed && slices.ContainsFunc(w.replicas, lacksUDP)
+}
+
+// outdatedListWith returns a replica whose list may bring back one that has ended, and the cause.
+// It returns nil if there is none.
+func (w *world) outdatedListWith(gone *replica) (source *replica, cause string) {
+	for _, r := range w.running() {
+		in, _ := w.lossOf(r, w.now())
+		if in == 1 && r.peer(gone).node != nil && !r.peer(gone).gone {
+			return r, lateSync
+		}
+	}
+	return w.unansweredSeedWith(gone), unansweredSeed
 }
 
 // unansweredSeedWith returns a seed that still lists a replica which has ended during the seed's

@@ -196,14 +196,17 @@ func (w *world) checkReturn(at, r *replica) {
 	due := w.now() - w.removalTime()
 	isLongGone := r.ended <= due && w.staysHealthy(at, due)
 	mustStayGone := (at.peer(r).gone || isLongGone) && slices.Contains(w.healthy(), at)
-	if !mustStayGone {
-		return
+	source, cause := w.outdatedListWith(r)
+	if source != nil {
+		at.peer(r).failed = wait{} // it must be detected again
 	}
-	if seed := w.unansweredSeedWith(r); seed != nil {
-		w.noteKnown(unansweredSeed, "%v has missed the end of %v, and %v reports its join", seed, r, at)
-		return
+	switch {
+	case !mustStayGone:
+	case source != nil:
+		w.noteKnown(cause, "%v has missed the end of %v, and %v reports its join", source, r, at)
+	default:
+		w.violate(staysGone, "%v has ended at %v, and %v reports its join", r, r.ended, at)
 	}
-	w.violate(staysGone, "%v has ended at %v, and %v reports its join", r, r.ended, at)
 }
 
 func (w *world) isSeed(r *replica) bool { return w.fixedSeeds() == 0 || r.host < w.fixedSeeds() }

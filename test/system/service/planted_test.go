@@ -97,6 +97,11 @@ var planted = []struct {
 		Old:  "if len(h.missed) < spareSenders {",
 		New:  "if len(h.missed) < spareSenders && !isPlanted {",
 	}}},
+	{"a lossy member never returns", 0, answerersListed, []plantfault.Edit{{
+		File: "internal/swim/loss/recovery.go",
+		Old:  "case result == notLossy, s.recovered:",
+		New:  "case result == notLossy && !isPlanted, s.recovered:",
+	}}},
 	{"a repair is delivered twice", 5, atMostOnce, []plantfault.Edit{{
 		File: "broadcast/core.go",
 		Old:  "c.stats.Repaired++",
@@ -107,6 +112,7 @@ var planted = []struct {
 // scripted has a day in place of the seed, for a fault that random days find only on some schedules.
 var scripted = map[string]string{
 	"member lists are not repaired": missedKills,
+	"a lossy member never returns":  "cluster nodes=5 seed=1 ends=3m lease=10s timing=wan\n5s lossy n4 share=0.8 for=100s in",
 	"Missed is never called":        "cluster nodes=5 seed=1 ends=2m lease=10s\n5s partition n4 for=100s",
 }
 
