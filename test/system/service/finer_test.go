@@ -139,7 +139,7 @@ func (w *world) checkLists(answering []*replica) {
 			if isRight && p.unlisted == 0 {
 				continue
 			}
-			if w.flaps(r, at) || w.missesRecovery(r, at) || !p.unlisted.lasts(!isRight) {
+			if w.flaps(r, at) || !p.unlisted.lasts(!isRight) || w.missesRecovery(r, at) {
 				continue
 			}
 			if isListed {
@@ -271,10 +271,10 @@ func (w *world) checkLeader() {
 	}
 }
 
-// isOnProbation reports whether a replica is outside the view because of an earlier fault. After a
+// isOnProbation reports whether an earlier fault keeps r outside a view that has no leader. After a
 // second expulsion it waits for ten leases, and cannot be a voter meanwhile.
 func (w *world) isOnProbation(r *replica, since time.Duration) bool {
-	return w.hadFault(r, since-10*w.lease()) && r.group.Status().Role == "outside"
+	return w.leader == nil && w.hadFault(r, since-10*w.lease()) && r.group.Status().Role == "outside"
 }
 
 // checkKeys follows a step of a rotation that has reported success on the replica at.
