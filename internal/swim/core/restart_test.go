@@ -138,3 +138,28 @@ func TestUnverifiedMemberIsNotRemovedByAPushPullWithoutAPing(t *testing.T) {
 		t.Errorf("%d members are pinged and %d removed, want %d of each", len(pinged), removed, members)
 	}
 }
+
+// A node can suspect a new member during its own outage. Its gossip is lost then, and no checksum
+// shows a suspicion, so only a reminder lets the member refute. Other nodes send none, because a
+// forged member may have a third party's address.
+func TestOnlyTheAccuserRemindsAnUnverifiedSuspect(t *testing.T) {
+	for accuser, want := range map[string]bool{"me": true, "m1": false} {
+		s, now := crowdedCore(100, nil)
+		s.roundsProbe.end(s, now, 0)
+		s.timers.Remove(&s.rounds[roundProbe])
+		s.handleAlive(now, testkit.Alive("restarted", 1, 200))
+		m := s.table.Named("restarted")
+		s.setUnverified(m, true)
+		s.suspect(now, m, suspectMsg{incarnation: 1, from: accuser})
+		now = pass(s, now, 2*detailsOf(m).suspicion.min)
+		reminded := false
+		observe(s, now, 2*remindIntervals*s.p.ProbeInterval, func(fx *swim.Effects) {
+			for _, d := range fx.Datagrams {
+				reminded = reminded || d.To.Name == "restarted"
+			}
+		})
+		if reminded != want {
+			t.Errorf("suspected by %s: the member is reminded: %v, want %v", accuser, reminded, want)
+		}
+	}
+}
