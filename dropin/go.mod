@@ -2,7 +2,7 @@ module github.com/swimguard/memberlist/dropin
 
 go 1.25.0
 
-require github.com/swimguard/memberlist v0.0.0-20270103041539-41753a8b0b0d
+require github.com/swimguard/memberlist v0.0.0-20270103165008-4978d1b71109
 
 require (
 	github.com/armon/go-metrics v0.3.6 // indirect
