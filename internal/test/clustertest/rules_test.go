@@ -46,7 +46,7 @@ func (w *world) harmless(f *scenario.Fault) bool {
 func (w *world) overlapsAttack(f *scenario.Fault) bool {
 	return slices.ContainsFunc(w.run.Faults, func(other scenario.Fault) bool {
 		isAttack := other.Verb == "forge" || other.Verb == "lie"
-		return isAttack && other.At < f.At+f.Lasts && f.At < other.At+other.Lasts
+		return isAttack && other.At < min(f.At+f.Lasts, time.Since(epoch)) && f.At < other.At+other.Lasts
 	})
 }
 

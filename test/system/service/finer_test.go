@@ -274,7 +274,11 @@ func (w *world) checkLeader() {
 // isOnProbation reports whether an earlier fault keeps r outside a view that has no leader. After a
 // second expulsion it waits for ten leases, and cannot be a voter meanwhile.
 func (w *world) isOnProbation(r *replica, since time.Duration) bool {
-	return w.leader == nil && w.hadFault(r, since-10*w.lease()) && r.group.Status().Role == "outside"
+	if w.leader != nil || !w.hadFault(r, since-10*w.lease()) {
+		return false
+	}
+	own := slices.DeleteFunc(w.faults(r.started), func(f scenario.Fault) bool { return !w.hits(f, r.host) })
+	return len(own) >= 2 && r.group.Status().Role == "outside"
 }
 
 // checkKeys follows a step of a rotation that has reported success on the replica at.

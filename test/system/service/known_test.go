@@ -227,7 +227,8 @@ func (w *world) hasOutdatedList(r *replica) bool {
 func (w *world) outdatedListWith(gone *replica) (source *replica, cause string) {
 	for _, r := range w.running() {
 		in, _ := w.lossOf(r, w.now())
-		if in == 1 && r.peer(gone).node != nil && !r.peer(gone).gone {
+		awaitsSync := w.now()-gone.ended < 2*pushPullInterval(r.conf.PushPullInterval, w.day.Nodes)
+		if in == 1 && awaitsSync && r.peer(gone).node != nil && !r.peer(gone).gone {
 			return r, lateSync
 		}
 	}
