@@ -15,7 +15,7 @@ import (
 //
 // So such a node considers every other member "stale" until that member answers it, or another node
 // says that it is alive. The node pings a stale member whenever it has to send that member's entry.
-// reconcile.Stale keeps the set.
+// reconcile.Stale keeps the set. On a node that loses most packets, an answer counts only briefly.
 //
 // In a push/pull, a stale member is sent as a suspect with incarnation 0. Every implementation
 // ignores that entry, because it is older than any record. The entry must not be omitted: a list
@@ -39,6 +39,9 @@ func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
 	unanswered := failing && !c.health.Overloaded()
 	outOfTouch = (silent || unanswered) && c.p.ProbeInterval > 0
 	returned := c.reconcile.Stale.Observe(now, outOfTouch)
+	if lossy { // this node can miss the leave of a member that has answered it
+		c.reconcile.Stale.MarkAgain(now, limit)
+	}
 	if returned {
 		c.reconcile.WantUserState()
 		c.syncSoon(now)

@@ -85,6 +85,40 @@ func TestLossyNodeDoesNotPassOnMembersAsAlive(t *testing.T) {
 	}
 }
 
+// A member can answer a lossy node, and leave later without that node's noticing.
+func TestAnswerToALossyNodeExpires(t *testing.T) {
+	s, now := crowdedCore(200, nil)
+	sentAs := func(after time.Duration) swim.State {
+		at := now.Add(after)
+		for _, name := range []string{"m1", "m2", "m3"} {
+			s.loss.Probed(at, at, s.table.Named(name), loss.NoAnswer)
+		}
+		s.loss.Reported(at, s.self, wire.LossReport{Node: "me", By: "m4", Percent: 96})
+		return s.EntriesToSend(at, nil)[1].Node.State
+	}
+	sentAs(0)
+	s.reconcile.Stale.Remove(s.table.All()[1].Name())
+	if got := sentAs(time.Second); got != swim.Alive {
+		t.Errorf("a second after its answer, the member is sent as %v, want alive", got)
+	}
+	if got := sentAs(s.p.GossipToDead); got != swim.Suspect {
+		t.Errorf("%v after its answer, the member is sent as %v, want suspect", s.p.GossipToDead, got)
+	}
+}
+
+// If the members become stale again after their acks, a joining node must still learn of some.
+func TestLoneNodeGetsTheWholeListIfAllHaveJustBecomeStale(t *testing.T) {
+	s, now := crowdedCore(5, nil)
+	seq, _ := s.reconcile.Stale.Ask(now, "m1")
+	s.reconcile.Stale.Acked(seq)
+	s.observeReception(now)
+	for _, e := range s.EntriesForLoneNode(now.Add(time.Minute)) {
+		if e.Node.State != swim.Alive {
+			t.Errorf("%s is sent as %v, want alive", e.Node.Name, e.Node.State)
+		}
+	}
+}
+
 // After a slightly shorter outage than GossipToTheDeadTime, the others reap a member that has left
 // during it before this node has caught up. A whole list would then bring that member back.
 func TestOutageJustBelowTheReapingTimeMakesMembersStale(t *testing.T) {

@@ -10,15 +10,16 @@ import (
 )
 
 // Stale holds the stale members: those of which this node has had no sign since it lost touch with
-// its cluster. They may have died meanwhile, so the core pings them, and does not pass them on as
-// alive.
+// its cluster, or since MarkAgain. They may have died meanwhile, so the core pings them, and does
+// not pass them on as alive.
 type Stale struct {
 	p     *swim.Params
 	table *table.Table // only read
 	rng   *rand.Rand
 
 	outOfTouch bool
-	answered   bool      // a member has answered a ping since this node lost touch
+	answered   bool      // a member has answered a ping since marked
+	marked     time.Time // when all members were last marked as stale
 	synced     time.Time // when a push/pull that this node began last succeeded
 	names      map[string]bool
 	pings      []*stalePing          // unanswered pings, oldest first
@@ -42,7 +43,7 @@ func (s *Stale) Observe(now time.Time, outOfTouch bool) (returned bool) {
 	was := s.outOfTouch
 	s.outOfTouch = outOfTouch
 	if outOfTouch && !was {
-		s.markAll()
+		s.markAll(now)
 	}
 	returned = was && !outOfTouch
 	if returned {
@@ -51,8 +52,16 @@ func (s *Stale) Observe(now time.Time, outOfTouch bool) (returned bool) {
 	return returned
 }
 
+// MarkAgain marks all members as stale once per interval, while this node is out of touch.
+func (s *Stale) MarkAgain(now time.Time, interval time.Duration) {
+	if s.outOfTouch && now.Sub(s.marked) > interval {
+		s.markAll(now)
+	}
+}
+
 // markAll marks all other alive and suspect members as stale.
-func (s *Stale) markAll() {
+func (s *Stale) markAll(now time.Time) {
+	s.marked = now
 	s.names = map[string]bool{}
 	s.answered = false
 	for _, m := range s.table.All() {
@@ -72,11 +81,10 @@ func (s *Stale) dropLostPings(now time.Time) {
 	}
 }
 
-// Has reports whether this node has had no sign of that member since it lost touch with the
-// cluster.
+// Has reports whether that member is stale.
 func (s *Stale) Has(name string) bool { return s.names[name] }
 
-// Len returns how many members have given no sign since this node lost touch with the cluster.
+// Len returns how many members are stale.
 func (s *Stale) Len() int { return len(s.names) }
 
 // HeardOf handles another node's message that a member is alive. It is ignored while this node is
