@@ -69,8 +69,10 @@ var (
 		i:     []time.Duration{64 * time.Millisecond, 4096 * time.Millisecond},
 		lasts: 2 * time.Minute, seeds: 1, deaths: 100,
 	}
+	// The limits of the test need the paper's 128 members. Among 32, LHA-Suspicion alone leaves a
+	// sixth of SWIM's false positives on average, and that varies tenfold with the seed.
 	smallGrid = grid{
-		nodes: 32, c: []int{2, 8}, d: []time.Duration{16384 * time.Millisecond}, i: []time.Duration{64 * time.Millisecond},
+		nodes: 128, c: []int{8, 32}, d: []time.Duration{16384 * time.Millisecond}, i: []time.Duration{64 * time.Millisecond},
 		lasts: time.Minute, seeds: 1, deaths: 25,
 	}
 )
