@@ -31,6 +31,7 @@ type cluster struct {
 	members   []*member
 	done      chan struct{}
 	troubled  atomic.Bool // warnings and errors in the log are expected
+	mayRefute atomic.Bool // one warning about a refuted dead message is expected
 	reminders atomic.Int64
 	alarms    atomic.Int64 // log lines about a failed member, or about a message that a flooded member has dropped
 

@@ -165,6 +165,9 @@ func (m *member) Write(line []byte) (int, error) {
 	if bytes.Contains(line, []byte("EventMemberFailed")) || bytes.Contains(line, []byte("handler queue full")) {
 		m.c.alarms.Add(1)
 	}
+	if bytes.Contains(line, []byte("Refuting a dead message")) && m.c.mayRefute.Swap(false) {
+		return len(line), nil
+	}
 	if !m.c.troubled.Load() && !m.closing.Load() && (bytes.Contains(line, []byte("[WARN")) || bytes.Contains(line, []byte("[ERR"))) {
 		m.c.t.Errorf("%s: %s", m.name, bytes.TrimSpace(line))
 	} else if *showLog {

@@ -120,6 +120,7 @@ func TestOtherKindRejoinsFromSnapshot(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		c.troubled.Store(false)
+		c.mayRefute.Store(reader == theirs) // a seed of ours sends it the former leave message
 		m = c.start(reader, m.name, s)
 		time.Sleep(time.Second)
 		if view := m.view(); len(view) != 3 {
