@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.1
 	github.com/hashicorp/logutils v1.0.0
-	github.com/swimguard/memberlist v0.0.0-20270103165008-4978d1b71109
+	github.com/swimguard/memberlist v0.0.0-20270103190420-88e80bbe5416
 )
 
 require (
