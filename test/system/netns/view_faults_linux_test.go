@@ -30,7 +30,10 @@ var (
 		func(_ *viewGroup, h *host, others []*host) { h.dropOut("ip daddr " + addressSet(others)) },
 		viewIsolated.undo}
 	viewPartition = viewFault{"partition",
-		func(g *viewGroup, h *host, others []*host) { viewIsolated.hit(g, h, others); viewMute.hit(g, h, others) },
+		func(g *viewGroup, h *host, others []*host) {
+			viewIsolated.hit(g, h, others)
+			viewMute.hit(g, h, others)
+		},
 		viewIsolated.undo}
 )
 
