@@ -22,9 +22,9 @@ func (h *Search) Answered(now, sent time.Time, name string) {
 	case l.alone: // Recognize needs a second attempt, and this node has already waited once
 		l.dialAt = now
 	case h.isLate(now, sent):
-		h.planDial(now, l, h.others())
+		h.planDial(now, l, h.others(), h.step())
 	default:
-		h.planDial(now, l, h.pingsInAStep())
+		h.planDial(now, l, h.pingsInAStep(), h.step())
 	}
 }
 
@@ -32,14 +32,18 @@ func (h *Search) Answered(now, sent time.Time, name string) {
 // message. The delay is random, because all other members may have received that message too.
 func (h *Search) Announced(now time.Time, name string) {
 	if l := h.named(name); l != nil {
-		h.planDial(now, l, h.others())
+		h.planDial(now, l, h.others(), min(h.step(), maxAnnouncedStep))
 	}
 }
 
-func (h *Search) planDial(now time.Time, l *lost, nodes int) {
+// maxAnnouncedStep keeps a long ProbeInterval from delaying the return of a restarted member at a
+// node that the others' gossip has missed.
+const maxAnnouncedStep = time.Second
+
+func (h *Search) planDial(now time.Time, l *lost, nodes int, step time.Duration) {
 	l.answered = true
 	if l.dialAt.IsZero() {
-		l.dialAt = now.Add(swim.Stagger(h.rng, nodes, 1, h.step()))
+		l.dialAt = now.Add(swim.Stagger(h.rng, nodes, 1, step))
 	}
 }
 

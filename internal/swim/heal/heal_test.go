@@ -176,3 +176,20 @@ func TestForgettingOneMemberOfASeedKeepsTheOthers(t *testing.T) {
 		t.Errorf("found: %v, again %v, the other member %v", first, again, other)
 	}
 }
+
+// If the others' gossip misses this node, only this push/pull lists a restarted member soon.
+func TestLongProbeIntervalDoesNotDelayAnAnnouncedMember(t *testing.T) {
+	h, now := loneSearch()
+	h.p.ProbeInterval = 5 * time.Second
+	for i := range byte(3) {
+		h.join(now, fmt.Sprint("m", i), 2+i)
+	}
+	restarted := h.join(now, "restarted", 9)
+	for range 100 {
+		h.die(now, restarted)
+		h.Announced(now, "restarted")
+		if wait := h.named("restarted").dialAt.Sub(now); wait < 0 || wait > 2*time.Second {
+			t.Fatalf("the push/pull is due in %v, want at most 2s", wait)
+		}
+	}
+}
