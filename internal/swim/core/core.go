@@ -130,7 +130,7 @@ type Core struct {
 	// Probes and other pings.
 	roundsProbe  *probe          // the latest regular probe, running or ended; or nil
 	extraStarted int             // unscheduled probes in this probe interval
-	reminded     time.Time       // when this node last repeated a suspicion to a suspect
+	reminded     lastReminders   // when this node last repeated a suspicion to a suspect
 	rtt          table.RoundTrip // round-trip time across all members
 	awaited      awaited
 	pings        pings

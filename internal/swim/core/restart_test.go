@@ -143,23 +143,47 @@ func TestUnverifiedMemberIsNotRemovedByAPushPullWithoutAPing(t *testing.T) {
 // shows a suspicion, so only a reminder lets the member refute. Other nodes send none, because a
 // forged member may have a third party's address.
 func TestOnlyTheAccuserRemindsAnUnverifiedSuspect(t *testing.T) {
-	for accuser, want := range map[string]bool{"me": true, "m1": false} {
-		s, now := crowdedCore(100, nil)
-		s.roundsProbe.end(s, now, 0)
-		s.timers.Remove(&s.rounds[roundProbe])
-		s.handleAlive(now, testkit.Alive("restarted", 1, 200))
-		m := s.table.Named("restarted")
-		s.setUnverified(m, true)
-		s.suspect(now, m, suspectMsg{incarnation: 1, from: accuser})
-		now = pass(s, now, 2*detailsOf(m).suspicion.min)
-		reminded := false
-		observe(s, now, 2*remindIntervals*s.p.ProbeInterval, func(fx *swim.Effects) {
-			for _, d := range fx.Datagrams {
-				reminded = reminded || d.To.Name == "restarted"
-			}
-		})
-		if reminded != want {
-			t.Errorf("suspected by %s: the member is reminded: %v, want %v", accuser, reminded, want)
+	for msg, want := range map[suspectMsg]bool{
+		{incarnation: 1, from: "me", ownProbe: true}: true,
+		{incarnation: 1, from: "me"}:                 false, // forged
+		{incarnation: 1, from: "m1"}:                 false,
+	} {
+		s, m, now := coreWithUnverifiedSuspect(msg)
+		if got := isReminded(s, m, now); got != want {
+			t.Errorf("after %+v, the member is reminded: %v, want %v", msg, got, want)
 		}
 	}
+}
+
+func TestUnverifiedSuspectTakesNoReminderFromAnother(t *testing.T) {
+	s, _, now := coreWithUnverifiedSuspect(suspectMsg{incarnation: 1, from: "me", ownProbe: true})
+	now = pass(s, now, s.p.ProbeInterval/3)
+	m := s.table.Named("m7")
+	s.beginSuspicion(now, m, "m1", false)
+	if !isReminded(s, m, now) {
+		t.Error("the verified suspect gets no reminder, want one")
+	}
+}
+
+// coreWithUnverifiedSuspect returns a core that probes nobody, and has applied msg to a new member.
+func coreWithUnverifiedSuspect(msg suspectMsg) (*Core, *member, time.Time) {
+	s, now := crowdedCore(100, nil)
+	s.roundsProbe.end(s, now, 0)
+	s.timers.Remove(&s.rounds[roundProbe])
+	s.handleAlive(now, testkit.Alive("restarted", 1, 200))
+	m := s.table.Named("restarted")
+	s.setUnverified(m, true)
+	s.suspect(now, m, msg)
+	return s, m, now
+}
+
+// isReminded reports whether the suspect m gets a packet well after the minimum timeout.
+func isReminded(s *Core, m *member, now time.Time) (reminded bool) {
+	now = pass(s, now, 2*detailsOf(m).suspicion.min)
+	observe(s, now, 2*remindIntervals*s.p.ProbeInterval, func(fx *swim.Effects) {
+		for _, d := range fx.Datagrams {
+			reminded = reminded || d.To.Name == m.Name()
+		}
+	})
+	return reminded
 }

@@ -42,14 +42,14 @@ const streamAckLasts = 3
 
 // fetchRefutation gets the refutation of a suspect that answers only over TCP, and so cannot use
 // gossip. One push/pull tells the suspect of the suspicion, and a second one brings the refutation.
-// It shares a limit with remind: together they contact one suspect per ProbeInterval.
+// It shares a limit with remind: together they contact one verified suspect per ProbeInterval.
 func (c *Core) fetchRefutation(now time.Time, m *member) {
 	maySync := c.p.PushPullInterval > 0 && !c.health.CPUStarved()
-	if m.State() != swim.Suspect || !maySync || now.Sub(c.reminded) < c.p.ProbeInterval {
+	if m.State() != swim.Suspect || !maySync || now.Sub(c.reminded.verified) < c.p.ProbeInterval {
 		return
 	}
 	if now.Sub(lastStreamAck(m)) < streamAckLasts*c.p.ProbeInterval {
-		c.reminded = now
+		c.reminded.verified = now
 		c.syncWithSuspect(now, m, true)
 	}
 }
