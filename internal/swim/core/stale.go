@@ -53,7 +53,9 @@ func (c *Core) checkContact(now time.Time) (outOfTouch bool) {
 // state, and older releases lack it (TestUpdatesArriveBesideMembersWithoutChecksums).
 func (c *Core) syncSoon(now time.Time) {
 	t := &c.rounds[roundPushPull]
-	if due := c.reconcile.Soon(now); t.Scheduled() && due.Before(t.At()) {
+	due := c.reconcile.Soon(now)
+	c.reconcile.RegularBy(due)
+	if t.Scheduled() && due.Before(t.At()) {
 		c.pushPullAt(now, due)
 	}
 }

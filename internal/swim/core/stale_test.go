@@ -6,6 +6,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/loss"
+	"github.com/swimguard/memberlist/internal/swim/reconcile"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -115,6 +116,26 @@ func TestLoneNodeGetsTheWholeListIfAllHaveJustBecomeStale(t *testing.T) {
 	for _, e := range s.EntriesForLoneNode(now.Add(time.Minute)) {
 		if e.Node.State != swim.Alive {
 			t.Errorf("%s is sent as %v, want alive", e.Node.Name, e.Node.State)
+		}
+	}
+}
+
+// An extra push/pull carries no user state, so it cannot replace the one after a return.
+func TestReturnBringsTheUserStateAlsoAfterAnExtraPushPull(t *testing.T) {
+	for _, isRunning := range []bool{false, true} {
+		s, now := crowdedCore(200, nil)
+		s.p.PushPullInterval = 30 * time.Second
+		s.pushPullAt(now, now.Add(2*time.Minute))
+		s.expediteSync(now, reconcile.Steady)
+		timer := &s.rounds[roundPushPull]
+		now = timer.At()
+		if isRunning {
+			s.timers.Remove(timer)
+		}
+		s.syncSoon(now)
+		s.roundEnded(now)
+		if wait := timer.At().Sub(now); s.reconcile.Extra() || wait > 5*time.Second {
+			t.Errorf("running: %v; the next push/pull is in %v, and extra: %v; want a regular one within 5s", isRunning, wait, s.reconcile.Extra())
 		}
 	}
 }
