@@ -34,11 +34,12 @@ func (w *world) oldUpdateTime() time.Duration {
 }
 
 // harmless reports whether a fault must not hurt the nodes that it names. A transport that is
-// quicker than half a ProbeTimeout and loses little is no excuse, except during an attack: SECURITY.md
-// says that forged messages can remove a slow member.
+// quicker than half a ProbeTimeout and loses little is no excuse, except during an attack on members
+// without identities: SECURITY.md says that forged messages can then remove a slow member.
 func (w *world) harmless(f *scenario.Fault) bool {
 	if f.Verb == "writes" {
-		return f.By <= 200*time.Millisecond && f.Share <= 0.05 && !w.overlapsAttack(f)
+		isExposed := w.trust == noKeys && w.overlapsAttack(f)
+		return f.By <= 200*time.Millisecond && f.Share <= 0.05 && !isExposed
 	}
 	return slices.Contains([]string{"callbacks", "rival", "forge", "lie", "report", "meta"}, f.Verb)
 }

@@ -240,11 +240,11 @@ func (w *world) outdatedListWith(gone *replica) (source *replica, cause string) 
 	return w.unansweredSeedWith(gone), unansweredSeed
 }
 
-// hasJustResumed reports whether a pause of r, which began before that time, has ended within the
-// last gossip interval.
+// hasJustResumed reports whether a long pause of r, which began before that time, has ended within
+// the last gossip interval.
 func (w *world) hasJustResumed(r *replica, before time.Duration) bool {
 	return slices.ContainsFunc(w.faultsOf(r.host, w.now()-r.conf.GossipInterval), func(f scenario.Fault) bool {
-		return f.Verb == "pause" && f.At < before && f.At+f.Lasts <= w.now()
+		return f.Verb == "pause" && f.Lasts > r.conf.GossipToTheDeadTime && f.At < before && f.At+f.Lasts <= w.now()
 	})
 }
 
@@ -260,7 +260,7 @@ func (w *world) unansweredSeedWith(gone *replica) *replica {
 			continue
 		}
 		for _, seed := range w.running() {
-			canAnswer := func(r *replica) bool { return r != seed && r.started < f.At && seed.failures[r.name] == 0 }
+			canAnswer := func(r *replica) bool { return r != seed && r.started < f.At && seed.failedAt[r.name] <= f.At }
 			isOutdated := w.isSeed(seed) && w.hits(f, seed.host) && seed.peer(gone).node != nil
 			if isOutdated && !slices.ContainsFunc(w.running(), canAnswer) {
 				return seed
