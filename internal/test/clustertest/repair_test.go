@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
@@ -112,9 +114,18 @@ func TestRepairSendsNoUserState(t *testing.T) {
 
 // Gossip and the checksums in probes travel by UDP. A member that receives none must still learn of
 // a leave before the others have reaped that member, or its list would bring the member back.
+//
+// Here it has time for only one sync. If that one goes to the member that has left, the next one
+// may be too late. docs/guarantees.md names this exception.
 func TestMemberWithoutUDPLearnsOfALeaveBeforeItIsReaped(t *testing.T) {
 	testkit.Long(t)
-	inCluster(t, 70, nil, func(t *testing.T, c *cluster) {
+	var lines nodetest.LogLines
+	keepLog := func(conf *memberlist.Config) {
+		if conf.Name == memberName(1) {
+			conf.Logger.SetOutput(io.MultiWriter(conf.Logger.Writer(), &lines))
+		}
+	}
+	inCluster(t, 70, keepLog, func(t *testing.T, c *cluster) {
 		blocked := c.members[1]
 		c.network.SetLink(memberlisttest.Any, blocked.name, faults{Latency: time.Millisecond, Loss: 1})
 		c.settle(10 * time.Second)
@@ -124,8 +135,14 @@ func TestMemberWithoutUDPLearnsOfALeaveBeforeItIsReaped(t *testing.T) {
 				t.Fatal("Leave:", err)
 			}
 			leaver.Shutdown()
-			reaping := memberlist.DefaultLANConfig().GossipToTheDeadTime
-			c.until(reaping, blocked.name+" has removed "+leaver.name, func() bool { return blocked.lookup(leaver.name) == nil })
+			what := blocked.name + " has removed " + leaver.name
+			isRemoved := func() bool { return blocked.lookup(leaver.name) == nil }
+			syncFailed := func() bool { return strings.Contains(lines.Text(), "Push/Pull with "+leaver.name+" failed") }
+			c.until(memberlist.DefaultLANConfig().GossipToTheDeadTime, what, func() bool { return isRemoved() || syncFailed() })
+			if syncFailed() {
+				c.until(repairTime, what, isRemoved)
+				continue
+			}
 			blocked.told(t, leaver.name, "join leave")
 		}
 	})
