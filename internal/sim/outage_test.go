@@ -10,8 +10,6 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
-// These tests cover "Short outages" in docs/protocol.md.
-
 // outage takes a node's network away for a while. Each kind is a list of faults that begin together.
 func (c *Cluster) outage(n *Node, lasts time.Duration, kind []Fault) {
 	for _, f := range kind {

@@ -10,6 +10,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
+// These tests cover "Short outages" in docs/protocol.md.
+
 // outage cuts a member off during its call, and returns 2 s after the end of the outage.
 func (l lan) outage(name string, lasts time.Duration, call func()) {
 	l.Partition([]string{name})
