@@ -14,7 +14,9 @@ import (
 func TestBroadcastsUnderLoss(t *testing.T) {
 	const n = 32
 	messages := sized(100, 300)
-	us, them := both(t, options{nodes: n}, runs(3, 1), func(c *cluster, r *outcome) {
+	// The libraries differ by about 1 % of the bytes, and so do two runs of one library. Only the
+	// mean of many runs tells which one sends less.
+	us, them := both(t, options{nodes: n}, runs(20, 7), func(c *cluster, r *outcome) {
 		relays := relayBroadcasts(c, func() broadcasts { return newQueue(c.sys, n, 4) }, traffic{})
 		c.startAll()
 		c.network.SetFaults(memberlisttest.Faults{Latency: latency, Loss: 0.2})
