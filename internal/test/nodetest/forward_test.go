@@ -10,6 +10,8 @@ import (
 	"github.com/swimguard/memberlist/memberlisttest"
 )
 
+// This test covers the forwarding of broadcasts under "Short outages" in docs/protocol.md.
+
 // forwarder queues each message of one byte when it first gets it.
 type forwarder struct {
 	memberlist.NopDelegate
