@@ -14,6 +14,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover "Gossip and push/pull" in docs/protocol.md.
+
 var churnFlag = flag.String("sim.churn", "", "`members,changes a second,bytes of metadata,percent lost,seconds before,seconds measured` for TestChurnOnDemand")
 
 // steadyChurn is a cluster in which random members change their metadata at a steady rate.

@@ -11,6 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover "Leave messages" in docs/protocol.md.
+
 // R67 (ml#370, al8n#200): a forged leave message does not last. The member pings others, learns in
 // their answers that it is listed as left, and refutes.
 func TestForgedLeaveMessageIsRefuted(t *testing.T) {

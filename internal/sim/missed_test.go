@@ -13,6 +13,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
+// This test covers "Missed updates" in docs/protocol.md.
+
 // A missedChange happens to some nodes, which it returns, while n0 is cut off. The last node does
 // not run yet.
 type missedChange struct {

@@ -13,6 +13,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// The manual describes this under "Gossip and push/pull" in docs/protocol.md.
+
 // This file gossips during high churn, which means many joins and metadata changes per second. In a
 // single queue, these would delay suspect messages and refutations. So during high churn each class
 // of update has its own queue, and joins and metadata changes are sent less often and in shorter

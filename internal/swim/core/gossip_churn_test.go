@@ -11,6 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover "Gossip and push/pull" in docs/protocol.md.
+
 // churnBench is one core among members that change when the test says so.
 type churnBench struct {
 	*Core

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// This file tests local isolation, as does the script testdata/protocol/isolation.txt. The script
+// This file covers "Avoiding false positives" in docs/protocol.md.
+// It tests local isolation, as does the script testdata/protocol/isolation.txt. The script
 // doubtful.txt tests degraded local health.
 
 // X7: a node that receives a message only now and then delays the end of a suspicion. Each delay is

@@ -7,6 +7,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
+// The manual describes this under "Leave messages" in docs/protocol.md.
+
 // Anybody can send a leave message in a member's name, which would remove a healthy member. So this
 // node gossips a leave message at once, but accepts it only a little later, after it has asked the
 // member:

@@ -12,6 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover "Avoiding false positives" in docs/protocol.md.
+
 // untilProbe lets time pass until a round starts a probe, and returns that probe.
 func untilProbe(s *Core, now time.Time) *probe {
 	for {

@@ -6,6 +6,8 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
+// The manual describes this under "Gossip and push/pull" in docs/protocol.md.
+
 // Normally gossip is rate-limited by rounds (one packet to each of GossipNodes members), and each
 // update takes two. A few changes a second would exhaust that limit with packets that are nearly
 // empty. So during such high churn a node gossips updates by other rules:

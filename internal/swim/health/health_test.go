@@ -7,8 +7,6 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 )
 
-// These tests cover "Avoiding false positives" in docs/protocol.md.
-
 func TestAwarenessStaysInRange(t *testing.T) {
 	a := New(&swim.Params{AwarenessMax: 8}, nil)
 	for _, tt := range []struct {

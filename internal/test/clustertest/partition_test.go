@@ -11,6 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
+// These tests cover "Joining and healing" in docs/protocol.md.
+
 // names returns the names of the members with index from to to-1.
 func (c *cluster) names(from, to int) []string {
 	var names []string
