@@ -11,6 +11,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
+// These tests cover "Avoiding false positives" in docs/protocol.md.
+
 // idleCores returns how many cores an idle cluster uses if nothing limits it.
 func idleCores(nodes int) float64 {
 	const lasts = 20 * time.Second

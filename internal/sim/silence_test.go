@@ -12,6 +12,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover "Avoiding false positives" in docs/protocol.md.
+
 // These scenarios have nodes that hear little or nothing. Each node must decide whether
 // the others are gone or the fault is its own. test/measure/detect has the same scenarios side
 // by side with hashicorp/memberlist.

@@ -8,6 +8,8 @@ import (
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
+// These tests cover the unverified members under "Joining and healing" in docs/protocol.md.
+
 // This file tests the gossip to a member that is not yet verified. The script
 // testdata/protocol/unverified.txt tests its probes.
 

@@ -8,6 +8,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover "Avoiding false positives" in docs/protocol.md.
+
 // starvedCore returns a core with the worst health, in which m0 is suspect.
 func starvedCore() (*Core, time.Time) {
 	s, now := crowdedCore(20, nil)

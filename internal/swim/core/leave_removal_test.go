@@ -10,6 +10,9 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests and the scripts testdata/protocol/leave_message*.txt cover "Leave messages" in
+// docs/protocol.md.
+
 func TestRemovalIsCompleteWhenTheLastMemberHasAsked(t *testing.T) {
 	s, now := loggingCore(3)
 	if ticket, _ := s.AwaitRemoval(); ticket != 0 {

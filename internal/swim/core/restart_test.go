@@ -13,6 +13,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// These tests cover the restarts under "Joining and healing" in docs/protocol.md.
+
 // seedAfterLeaves returns a node among ten that has reaped m1 to m4.
 func seedAfterLeaves() *viewer {
 	seed := newViewer(0, 10)

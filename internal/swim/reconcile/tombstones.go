@@ -9,6 +9,8 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
+// The manual describes the restart of a removed member under "Joining and healing" in docs/protocol.md.
+
 // Tombstones keep a dead member from coming back. A node that has missed a death still lists the
 // member after all others have reaped (removed) it, and they would accept its record as that of a
 // new member. So a node remembers the names that it has reaped, and those that were gone when it
