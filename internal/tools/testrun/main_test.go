@@ -2,12 +2,16 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"testing/fstest"
 )
 
 func TestLastLinesNameTheFailuresOfAllModules(t *testing.T) {
+	if _, err := exec.LookPath("go"); err != nil {
+		t.Skip(err)
+	}
 	t.Chdir(t.TempDir())
 	t.Setenv("GOWORK", "off")
 	err := os.CopyFS(".", fstest.MapFS{
