@@ -135,7 +135,8 @@ var writing sync.Mutex // guards the page
 var missedTarget = regexp.MustCompile(`Missed target: .*`)
 
 // measure runs the command and writes its table into the page. It returns an error if the command
-// fails or a figure misses its target. The page then still gets the table, with a note on each.
+// fails or a figure misses its target. The page then still gets the table. It notes only a failure,
+// because it defines no targets.
 func (p part) measure(origin string) error {
 	log.Printf("%s begins, and takes about %d min", p.name, p.minutes)
 	var out bytes.Buffer
@@ -163,7 +164,6 @@ func (p part) measure(origin string) error {
 	}
 	for _, message := range missedTarget.FindAllString(output, -1) {
 		failed = errors.Join(failed, fmt.Errorf("%s: %s", p.name, message))
-		result += "\n\n" + message
 	}
 	if slices.Contains(checks, p) {
 		return failed

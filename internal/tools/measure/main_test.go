@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -54,7 +55,7 @@ func TestCheckFailsWithItsCommandAndNeedsNoPage(t *testing.T) {
 	}
 }
 
-func TestPageTellsAMissedTargetFromABrokenRun(t *testing.T) {
+func TestPageNotesABrokenRunButNoMissedTarget(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip(err)
 	}
@@ -71,16 +72,19 @@ func TestPageTellsAMissedTargetFromABrokenRun(t *testing.T) {
 	)
 	for command, notes := range map[string]string{
 		figures:                    "",
-		figures + miss:             "\n\n" + message,
+		figures + miss:             "",
 		figures + "; false":        broken,
-		figures + miss + "; false": broken + "\n\n" + message,
+		figures + miss + "; false": broken,
 	} {
 		if err := os.WriteFile(page, []byte(empty), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		err := part{name: "p", command: command}.measure("origin")
-		if (err == nil) != (notes == "") {
+		if (err == nil) != (command == figures) {
 			t.Errorf("%s: %v", command, err)
+		}
+		if strings.Contains(command, miss) && !strings.Contains(fmt.Sprint(err), message) {
+			t.Errorf("%s: the error is %v, want %q in it", command, err, message)
 		}
 		text, err := os.ReadFile(page)
 		if !strings.HasSuffix(string(text), "origin."+notes+"\n<!-- end of p -->") {

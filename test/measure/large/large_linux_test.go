@@ -3,7 +3,9 @@ package large
 import (
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -28,6 +30,10 @@ type timing struct {
 	rest    time.Duration // before the first fault; its second half is measured
 	between time.Duration // from one fault to the next, at least
 }
+
+// mostCPUAtRest is the share of the machine's CPU time that the cluster of a table may use at rest.
+// Above it, the times would show an overloaded machine, and not the library.
+const mostCPUAtRest = 0.5
 
 var faults = []struct {
 	name    string
@@ -54,7 +60,7 @@ func TestEveryMemberRemovesTheStoppedOnes(t *testing.T) {
 		t.Skip("the table needs the whole machine")
 	}
 	c := startCluster(t, program.Build(memberPackage), 40, time.Second/20)
-	_, atStart := runFaults(c, timing{rest: 3 * time.Second})
+	_, atStart := runFaults(c, timing{rest: 3 * time.Second}, math.Inf(1))
 	for _, report := range append(atStart, c.takeFalsePositives()...) {
 		t.Error("false positive:", report)
 	}
@@ -80,7 +86,7 @@ func TestTable(t *testing.T) {
 			}
 			t.Run(column, func(t *testing.T) {
 				c := startCluster(t, program.Build(memberPackage, library.flags...), size, library.startPause)
-				rows, atStart := runFaults(c, timing{rest: 30 * time.Second, between: 10 * time.Second})
+				rows, atStart := runFaults(c, timing{rest: 30 * time.Second, between: 10 * time.Second}, mostCPUAtRest)
 				reports := c.takeFalsePositives()
 				rows = append(rows, row{"false positives during the start", strconv.Itoa(len(atStart))})
 				rows = append(rows, row{"false positives afterwards", strconv.Itoa(len(reports))})
@@ -100,8 +106,9 @@ func TestTable(t *testing.T) {
 type row struct{ name, cell string }
 
 // runFaults takes a cluster that has just started through all faults. It fails the test if a stopped member stays listed.
+// It ends the test if the cluster at rest uses more than the share mostCPU of the CPU time.
 // atStart has the false positives before the first fault.
-func runFaults(c *cluster, pauses timing) (rows []row, atStart []string) {
+func runFaults(c *cluster, pauses timing, mostCPU float64) (rows []row, atStart []string) {
 	t := c.t
 	add := func(name, format string, args ...any) {
 		rows = append(rows, row{name, fmt.Sprintf(format, args...)})
@@ -121,6 +128,10 @@ func runFaults(c *cluster, pauses timing) (rows []row, atStart []string) {
 	before := readUsage(t)
 	time.Sleep(pauses.rest / 2)
 	rest := readUsage(t).since(before)
+	if share := rest.cpu / rest.seconds / float64(runtime.NumCPU()); share > mostCPU {
+		t.Fatalf("at rest, %.0f %% of the CPU time is in use, want at most %.0f %%: choose fewer members, or stop other programs",
+			100*share, 100*mostCPU)
+	}
 	add("at rest: CPU time for each member in a second", "%.1f ms", 1000*rest.cpu/rest.seconds/members)
 	atStart = c.takeFalsePositives()
 
