@@ -19,22 +19,24 @@ func (e exception) String() string {
 	return fmt.Sprintf("exceptions.txt: %q", strings.TrimSpace(e.verb+" "+e.path+" "+e.test))
 }
 
+const upgradePage = "docs/upgrade.md"
+
 var (
 	exceptionLine = regexp.MustCompile(`^(test \S+ \S+|(?:omit|today) \S+\.go) (corrected|internals|upgrade): (.+)$`)
-	upgradeNotes  = regexp.MustCompile(`(?s)### Before you upgrade\n(.*?)(?:\n#|$)`)
+
+	// unreleasedRows matches the rows of the release "unreleased" in the table of upgrade steps.
+	// A row with an empty first cell belongs to the release above it.
+	unreleasedRows = regexp.MustCompile(`(?m)^\| unreleased \|.*\n(?:\| \|.*\n)*`)
 )
 
-// newUpgradeNotes returns the lines under "Before you upgrade" that the released changelog lacks.
-// It leaves out the sections of that release and of earlier ones, which may have been reworded.
+// newUpgradeNotes returns the unreleased upgrade steps that the released page lacks.
+// It leaves out the rows of releases, which may have been reworded.
 func newUpgradeNotes(released, now string) string {
-	sections := strings.Split("\n"+now, "\n## ")
-	old := strings.Count("\n"+released, "\n## ")
-	now = strings.Join(sections[:max(0, len(sections)-old)], "\n## ")
 	var words []string
-	for _, section := range upgradeNotes.FindAllStringSubmatch(now, -1) {
-		for line := range strings.Lines(section[1]) {
-			if !strings.Contains(released, strings.TrimSpace(line)) {
-				words = append(words, strings.Fields(line)...)
+	for _, rows := range unreleasedRows.FindAllString(now, -1) {
+		for row := range strings.Lines(rows) {
+			if !strings.Contains(released, row) {
+				words = append(words, strings.Fields(row)...)
 			}
 		}
 	}
@@ -60,7 +62,7 @@ func parseExceptions(text, notes string) (all []exception, err error) {
 			return nil, fmt.Errorf("%v is listed twice", e)
 		}
 		if kind == "upgrade" && !strings.Contains(notes, reason) {
-			return nil, fmt.Errorf(`%v: no new line under "Before you upgrade" in CHANGELOG.md says %q`, e, reason)
+			return nil, fmt.Errorf(`%v: no new line of the release "unreleased" in %s says %q`, e, upgradePage, reason)
 		}
 		all = append(all, e)
 	}
@@ -68,11 +70,13 @@ func parseExceptions(text, notes string) (all []exception, err error) {
 }
 
 func TestExceptionsAreWellFormed(t *testing.T) {
-	const released = "## 1\n### Before you upgrade\n- Old rule.\n"
-	notes := newUpgradeNotes(released, "## 2\n### Before you upgrade\n\n- New rule.\n\n### Added\n- A flag.\n"+released+"- Reworded rule.\n")
+	const released = "| unreleased | Old rule. |\n"
+	const added = "A flag.\n| unreleased | New rule. |\n| | Next rule. |\n"
+	notes := newUpgradeNotes(released, added+released+"| 0.2.0 | A rule. |\n| | Reworded rule. |\n")
 	for text, want := range map[string]string{
 		"# comment\n\ntest . TestA/b#01  corrected: why":    "<nil>",
 		"test ring TestA upgrade: New rule":                 "<nil>",
+		"test ring TestA upgrade: Next rule":                "<nil>",
 		"test ring TestA upgrade: Old rule":                 "no new line",
 		"test ring TestA upgrade: A flag":                   "no new line",
 		"test ring TestA upgrade: Reworded rule":            "no new line",

@@ -25,7 +25,7 @@ var (
 func TestReleasedTests(t *testing.T) {
 	all := releases(t)
 	release := all[len(all)-1]
-	notes := newUpgradeNotes(readFile(t, release.dir, "CHANGELOG.md"), readFile(t, today.dir, "CHANGELOG.md"))
+	notes := newUpgradeNotes(readFile(t, release.dir, upgradePage), readFile(t, today.dir, upgradePage))
 	exceptions, err := parseExceptions(readFile(t, ".", "exceptions.txt"), notes)
 	must(t, err)
 	s := suite{release: release, code: today, exceptions: exceptions, only: *onlyTests, limit: 10 * time.Minute, notices: os.Stdout}
