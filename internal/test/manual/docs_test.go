@@ -281,20 +281,14 @@ func launch(t *testing.T, binary string, args ...string) (program *exec.Cmd, say
 	}
 }
 
-// The snippets of docs/scale.md are parts of examples that run.
+// The snippet of docs/scale.md is part of an example that runs.
 func TestScalePageQuotesExamples(t *testing.T) {
 	goToTop(t)
 	source, err := os.ReadFile("example_zones_test.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, pattern := range map[string]string{
-		"zone":    `(?m)^\t+conf\.Meta = .*\n\t+conf\.Zone = .*\n`,
-		"gateway": `(?ms)^func gatewayConfigs\(.*?^}\n`,
-	} {
-		code := regexp.MustCompile(pattern).FindString(string(source))
-		indent := code[:len(code)-len(strings.TrimLeft(code, "\t"))]
-		code = regexp.MustCompile("(?m)^"+indent).ReplaceAllString(code, "")
-		script.Section(t, "docs/scale.md", name, "```go\n"+code+"```\n")
-	}
+	code := regexp.MustCompile(`(?m)^\t+conf\.Meta = .*\n\t+conf\.Zone = .*\n`).FindString(string(source))
+	code = regexp.MustCompile(`(?m)^\t+`).ReplaceAllString(code, "")
+	script.Section(t, "docs/scale.md", "zone", "```go\n"+code+"```\n")
 }

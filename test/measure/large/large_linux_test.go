@@ -121,7 +121,7 @@ func runFaults(c *cluster, pauses timing, mostCPU float64) (rows []row, atStart 
 	}
 	start := readUsage(t).since(c.before)
 	add("start: until converged", "%.0f s", start.seconds)
-	add("start: CPU time for each member", "%.2f s", start.cpu/members)
+	add("start: CPU time per member", "%.2f s", start.cpu/members)
 	add("start: CPU time of the busiest seed", "%.2f s", c.busiestSeed())
 
 	time.Sleep(pauses.rest / 2)
@@ -132,7 +132,7 @@ func runFaults(c *cluster, pauses timing, mostCPU float64) (rows []row, atStart 
 		t.Fatalf("at rest, %.0f %% of the CPU time is in use, want at most %.0f %%: choose fewer members, or stop other programs",
 			100*share, 100*mostCPU)
 	}
-	add("at rest: CPU time for each member in a second", "%.1f ms", 1000*rest.cpu/rest.seconds/members)
+	add("at rest: CPU time per member and second", "%.1f ms", 1000*rest.cpu/rest.seconds/members)
 	atStart = c.takeFalsePositives()
 
 	var stopped []*member
@@ -153,7 +153,7 @@ func runFaults(c *cluster, pauses timing, mostCPU float64) (rows []row, atStart 
 		add(fault.name+": all know", "%.2f s", known.Sub(began).Seconds())
 		time.Sleep(time.Until(began.Add(pauses.between)))
 		cost := readUsage(t).since(before).beyond(rest)
-		add(fault.name+": extra CPU time for each member", "%.0f ms", 1000*cost.cpu/members)
+		add(fault.name+": extra CPU time per member", "%.0f ms", 1000*cost.cpu/members)
 		t.Logf("each member has sent %.0f more UDP packets, and opened %.2f more TCP connections",
 			cost.packets/members, cost.connections/members)
 	}
