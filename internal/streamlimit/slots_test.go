@@ -13,7 +13,11 @@ func TestLargeFramesAreFew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := Slots{Most: 2, PerSource: 2}
 		take := func(ctx context.Context, timeout time.Duration) *Slot {
-			return p.Take(ctx, nil, netip.Addr{}, timeout)
+			slot := NewSlot(nil, netip.Addr{})
+			if p.Take(ctx, slot, Whole, func() time.Duration { return timeout }) == 0 {
+				return nil
+			}
+			return slot
 		}
 		first, second := take(t.Context(), 0), take(t.Context(), 0)
 		if first == nil || second == nil {

@@ -58,8 +58,15 @@ func (r *Reporter) Explain(err error) (text, advice string) {
 			return strings.TrimSuffix(err.Error(), ". "+why.Advice()), why.Advice()
 		}
 	}
-	if errors.Is(err, reason.ErrNotForUs) {
+	switch {
+	case errors.Is(err, reason.ErrNotForUs):
 		return err.Error(), NotForUsAdvice
+	case errors.Is(err, reason.ErrBusy):
+		return err.Error(), "Send fewer large messages at once, or let NotifyMsg and MergeRemoteState return sooner."
+	case errors.Is(err, reason.ErrLongTransfer):
+		return err.Error(), "Raise TCPTimeout on all members, or send less."
+	case errors.Is(err, reason.ErrLateAnswer):
+		return err.Error(), "Look for a slow LocalState or a lack of CPU time, or raise TCPTimeout on all members."
 	}
 	return err.Error(), r.ReasonOf(err).Advice()
 }

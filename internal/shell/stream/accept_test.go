@@ -153,6 +153,9 @@ func TestNonMembersGetNoSlot(t *testing.T) {
 		if large, pushPulls := streamsOf(b.Memberlist).LargeFrames(), streamsOf(b.Memberlist).PushPulls(); large+pushPulls > 0 {
 			t.Errorf("non-members have %d slots for large frames and %d for push/pulls", large, pushPulls)
 		}
+		if borrowed := streamsOf(b.Memberlist).Borrowed(); borrowed > 0 {
+			t.Errorf("non-members have %d bytes for large frames, want none", borrowed)
+		}
 		began := time.Now()
 		nodetest.Join(t, a.Memberlist, b.Memberlist)
 		if time.Since(began) > 0 {

@@ -59,8 +59,8 @@ func TestFramesComeBackAsTheyWereSent(t *testing.T) {
 						t.Errorf("size %d: %d bytes, %v", size, len(got), err)
 					}
 					r.Release()
-					if n := r.Slots().Len(); n != 0 {
-						t.Errorf("%d slots still taken", n)
+					if n, lent := r.Slots().Len(), r.Slots().Lent(); n != 0 || lent != 0 {
+						t.Errorf("%d slots and %d bytes still taken", n, lent)
 					}
 				}
 			}
@@ -170,6 +170,9 @@ func TestFewLongStatesAreALargeFrame(t *testing.T) {
 	defer r.Release()
 	if _, err := pushpull.ReadState(r); err != nil || r.Slot() == nil {
 		t.Errorf("%d bytes were read: error %v, slot %v", r.BytesRead(), err, r.Slot())
+	}
+	if lent := r.Slots().Lent(); lent < r.BytesRead()-stream.MaxStruct {
+		t.Errorf("%d bytes were read, but only %d count towards the limit", r.BytesRead(), lent)
 	}
 }
 

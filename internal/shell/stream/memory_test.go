@@ -53,6 +53,19 @@ func TestLargeStateIsCopiedFewTimes(t *testing.T) {
 	}
 }
 
+func TestLargeAnswerIsNotCopied(t *testing.T) {
+	const size = 8_000_000
+	c, _ := nodetest.TapConfig("a")
+	frame := append(wire.PushPullHeader{UserStateLen: size}.Append(nil), make([]byte, size)...)
+	r := streamsOf(nodetest.Start(t, c)).NewConn(&nodetest.InputConn{In: frame[1:], Step: 1 << 14}, true)
+	defer r.Release()
+	var err error
+	times := allocatedBy(func() { _, err = pushpull.ReadState(r) }) / size
+	if err != nil || times > 1.2 {
+		t.Errorf("receiving has allocated %.2f times the state, want at most 1.2; error %v", times, err)
+	}
+}
+
 func TestShortStateDoesNotKeepItsFrame(t *testing.T) {
 	const kept = 32 << 10
 	c, _ := nodetest.TapConfig("a")

@@ -289,16 +289,17 @@ func TestSilentStreamsEndAndDoNotBlockOthers(t *testing.T) {
 }
 
 // X25: a host without the key sends halves of large frames. It gets two slots at most, and loses
-// them to a member that keeps sending.
+// them to a member that keeps sending. 200 such frames also take all the bytes that streams share.
 func TestHalfFramesHoldUpNobody(t *testing.T) {
-	for _, hosts := range []int{1, 10} {
+	for _, test := range []struct{ hosts, frames int }{{1, 100}, {10, 100}, {1, 200}, {10, 200}} {
+		hosts := test.hosts
 		synctest.Test(t, func(t *testing.T) {
 			c, tap := TapConfig("a")
 			c.SecretKey = KeyA
 			Start(t, c)
 			half := binary.BigEndian.AppendUint32([]byte{byte(wire.TypeEncrypt)}, 1<<20)
 			half = append(half, make([]byte, 300<<10)...)
-			for i := range 100 {
+			for i := range test.frames {
 				near, far := net.Pipe()
 				defer near.Close()
 				tap.Streams <- SourceConn{far, fmt.Sprint("203.0.113.", i%hosts)}

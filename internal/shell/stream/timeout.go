@@ -1,0 +1,45 @@
+package stream
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/reason"
+	"github.com/swimguard/memberlist/internal/sockets"
+)
+
+// underWay is how many bytes show that a frame was arriving. A path with a wrong MTU lets fewer
+// through.
+const underWay = 16 << 10
+
+// ExplainTimeout adds the likely cause to the error of a stream that has outlasted TCPTimeout at
+// either end. It returns other errors unchanged.
+func (c *Conn) ExplainTimeout(err error) error {
+	if err == nil {
+		return nil
+	}
+	timeout := c.streams.Timeout()
+	expired := errors.Is(err, os.ErrDeadlineExceeded)
+	// The other end's deadline has begun at about the same time, and can pass first.
+	closed := sockets.ClosedByPeer(err) || errors.Is(err, io.ErrUnexpectedEOF)
+	expiredThere := closed && time.Since(c.opened) >= timeout-timeout/10
+	muchData := c.sent > largeFrame || c.read > underWay
+	switch {
+	case muchData && (expired || expiredThere):
+		if unanswered, ok := backport.AsType[*noAnswerError](err); ok {
+			err = unanswered.cause // omit the hint about labels
+		}
+		return fmt.Errorf("%w: %w (%s); it has %d KiB or more", err, reason.ErrLongTransfer, human.Duration(timeout), max(c.sent, c.read)>>10)
+	case expired && c.own && c.read == 0:
+		return fmt.Errorf("%w: connected, but no answer within TCPTimeout (%s); the other node may be frozen, or its LocalState too slow", err, human.Duration(timeout))
+	case expiredThere && !c.own && c.sent > 0:
+		return fmt.Errorf("%w: %w (%s)", err, reason.ErrLateAnswer, human.Duration(timeout))
+	default:
+		return err
+	}
+}

@@ -1,0 +1,249 @@
+package stream_test
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/shell/stream"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+const mib = 1 << 20
+
+// distant returns a network on which each stream carries about this many MiB a second, because its
+// window has 256 KiB.
+func distant(t *testing.T, speed int) *memberlisttest.Network {
+	latency := time.Second / time.Duration(4*speed)
+	network := memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: latency}})
+	t.Cleanup(network.Close)
+	return network
+}
+
+func TestBurstOfLargeMessagesArrives(t *testing.T) {
+	testkit.Heavy(t)
+	for name, test := range map[string]struct {
+		messages, speed int
+		work            time.Duration // of NotifyMsg
+		key             []byte
+	}{
+		"over a long distance":            {messages: 32, speed: 1},
+		"over a long distance with a key": {messages: 32, speed: 1, key: nodetest.KeyA},
+		"more than is read at a time":     {messages: 160, speed: 1},
+		"for a slow program":              {messages: 100, speed: 100, work: time.Second / 5, key: nodetest.KeyA},
+		"more than all memory":            {messages: 250, speed: 100, work: time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				network := distant(t, test.speed)
+				user := &nodetest.BulkUser{Before: func(string) { time.Sleep(test.work) }}
+				start := func(u *nodetest.BulkUser, name string) *memberlist.Memberlist {
+					c := u.Config(network, name)
+					c.SecretKey = test.key
+					return nodetest.Start(t, c)
+				}
+				nodetest.SendBurst(t, start(new(nodetest.BulkUser), "a"), start(user, "b"), test.messages, make([]byte, mib))
+				time.Sleep(10 * time.Second)
+				if got := int(user.Messages.Load()); got != test.messages {
+					t.Errorf("%d of %d messages have arrived. The log:\n%s", got, test.messages, user.Log.Text())
+				}
+			})
+		})
+	}
+}
+
+func TestManyJoinsWithLargeStatesSucceed(t *testing.T) {
+	testkit.Heavy(t)
+	for _, test := range []struct {
+		joins int
+		merge time.Duration
+	}{{40, 0}, {100, time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			network := distant(t, 2)
+			state := make([]byte, 1e6)
+			start := func(u *nodetest.BulkUser, name string) *memberlist.Memberlist {
+				c := u.Config(network, name)
+				c.TCPTimeout = 2 * time.Second
+				return nodetest.Start(t, c)
+			}
+			user := &nodetest.BulkUser{State: state, Before: func(method string) {
+				if method == "MergeRemoteState" {
+					time.Sleep(test.merge)
+				}
+			}}
+			seed := start(user, "seed")
+			var all sync.WaitGroup
+			for i := range test.joins {
+				m := start(&nodetest.BulkUser{State: state}, fmt.Sprint("n", i))
+				all.Go(func() {
+					if _, err := m.Join([]string{nodetest.Address(seed)}); err != nil {
+						t.Errorf("one of %d joins: %v", test.joins, err)
+					}
+				})
+			}
+			all.Wait()
+			time.Sleep(3 * time.Second)
+			if got := int(user.States.Load()); got < test.joins {
+				t.Errorf("the seed has merged %d of %d states", got, test.joins)
+			}
+		})
+	}
+}
+
+// flooded is a node whose NotifyMsg handles one message at a time. Its peers write to unbuffered
+// streams without a deadline, as hashicorp/memberlist does.
+type flooded struct {
+	*memberlist.Memberlist
+	tap  *nodetest.TapTransport
+	user nodetest.BulkUser
+}
+
+func newFlooded(t *testing.T, work time.Duration) *flooded {
+	c, tap := nodetest.TapConfig("a")
+	f := &flooded{tap: tap}
+	turn := make(chan struct{}, 1)
+	f.user.Before = func(method string) {
+		if method != "NotifyMsg" {
+			return
+		}
+		turn <- struct{}{}
+		select {
+		case <-time.After(work):
+		case <-t.Context().Done():
+		}
+		<-turn
+	}
+	c.Delegate = &f.user
+	c.Logger.SetOutput(&f.user.Log)
+	f.Memberlist = nodetest.Start(t, c)
+	return f
+}
+
+func (f *flooded) open(host string) net.Conn {
+	near, far := net.Pipe()
+	f.tap.Streams <- nodetest.SourceConn{Conn: far, Host: host}
+	return near
+}
+
+// send begins n messages of size bytes, one after the other.
+func (f *flooded) send(host string, n, size int) {
+	frame := append(wire.UserHeader{UserMsgLen: size}.Append(nil), make([]byte, size)...)
+	for range n {
+		conn := f.open(host)
+		go func() {
+			conn.Write(frame)
+			conn.Close()
+		}()
+		synctest.Wait()
+	}
+}
+
+// wantAnswer checks that the node answers a ping, and a join with a state of size bytes.
+func (f *flooded) wantAnswer(t *testing.T, host string, size int, within time.Duration) {
+	t.Helper()
+	join := append(wire.PushPullHeader{Join: true, UserStateLen: size}.Append(nil), make([]byte, size)...)
+	for want, request := range map[wire.Type][]byte{wire.TypeAck: wire.Ping{}.Append(nil), wire.TypePushPull: join} {
+		began := time.Now()
+		conn := f.open(host)
+		conn.Write(request)
+		answer, _ := io.ReadAll(conn)
+		if took := time.Since(began); len(answer) == 0 || wire.Type(answer[0]) != want || took > within {
+			t.Errorf("%d bytes from %s got %q after %v, want type %d within %v", len(request), host, answer, took, want, within)
+		}
+	}
+}
+
+func TestMessagesWaitAsLongAsTheProgramTakesSome(t *testing.T) {
+	testkit.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		const messages = 300
+		const work = time.Second / 2
+		f := newFlooded(t, work)
+		f.send("10.0.0.2", messages, mib)
+		f.wantAnswer(t, "10.0.0.3", 4*mib, 0)
+		f.wantAnswer(t, "10.0.0.2", 100, 0)
+		f.wantAnswer(t, "10.0.0.2", 4*mib, 6*work) // five messages make room for it
+		time.Sleep(messages * work)
+		synctest.Wait()
+		if got := f.user.Messages.Load(); got != messages {
+			t.Errorf("%d of %d messages have arrived. The log:\n%s", got, messages, f.user.Log.Text())
+		}
+	})
+}
+
+func TestFloodOfABlockedProgramKeepsNobodyOut(t *testing.T) {
+	testkit.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFlooded(t, time.Hour)
+		streams := streamsOf(f.Memberlist)
+		for _, host := range []string{"10.0.0.2", "10.0.0.3"} {
+			f.send(host, 800, 300<<10)
+		}
+		if n := streams.Waiting(); n != 1024 {
+			t.Errorf("%d streams wait, want the limit of 1024", n)
+		}
+		if n := streams.Borrowed(); n > stream.LargeBytes {
+			t.Errorf("large frames have %d bytes, want at most %d", n, stream.LargeBytes)
+		}
+		f.wantAnswer(t, "10.0.0.2", 100, 0)
+		f.wantAnswer(t, "10.0.0.4", mib, 0)
+
+		// Callbacks for states keep returning, which must not hide that NotifyMsg is blocked.
+		for range 11 {
+			time.Sleep(time.Second)
+			f.wantAnswer(t, "10.0.0.4", 100, 0)
+		}
+		f.send("10.0.0.2", 10, mib)
+		if n := streams.Waiting() + streams.Borrowed() + streams.LargeFrames(); n != 0 {
+			t.Errorf("%d streams wait for a blocked program, with %d bytes", streams.Waiting(), streams.Borrowed())
+		}
+		f.wantAnswer(t, "10.0.0.2", mib, 0)
+		log := f.user.Log.Text()
+		for _, limit := range []string{"wait for the Delegate already (limit 67108864)", "(limit 128 MiB and 8 more)"} {
+			if !strings.Contains(log, limit) || strings.Contains(log, "port is open") {
+				t.Errorf("the log must say %q, and not blame the port:\n%s", limit, log)
+			}
+		}
+	})
+}
+
+// An old member list could bring back members that have gone.
+func TestPushPullWaitsOnlyForTCPTimeout(t *testing.T) {
+	testkit.Heavy(t)
+	join := append(wire.PushPullHeader{Join: true, UserStateLen: 8 * mib}.Append(nil), make([]byte, 8*mib)...)
+	for name, frame := range map[string][]byte{"plain": join, "compressed": wire.AppendCompressed(nil, join)} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFlooded(t, 2*time.Second)
+			f.send("10.0.0.2", 200, mib)
+			conn := f.open("10.0.0.2")
+			go conn.Write(frame)
+			if answer, _ := io.ReadAll(conn); len(answer) > 0 && wire.Type(answer[0]) == wire.TypePushPull {
+				t.Errorf("%s: a push/pull that has waited for 16 s was answered", name)
+			}
+		})
+	}
+}
+
+// A push/pull that is refused because of the limit must not end one that is being answered.
+func TestRefusedPushPullEndsNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, tap := nodetest.TapConfig("a")
+		m := nodetest.Start(t, c)
+		for i := range stream.MaxPushPulls + 1 {
+			defer exchangeWith(tap, fmt.Sprint(i)).Close()
+			time.Sleep(20 * time.Millisecond)
+		}
+		if n := streamsOf(m).PushPulls(); n != stream.MaxPushPulls {
+			t.Errorf("%d push/pulls are in progress, want %d", n, stream.MaxPushPulls)
+		}
+	})
+}
