@@ -1,0 +1,195 @@
+package nodetest_test
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
+	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/memberlisttest"
+)
+
+// narrow is a transport whose outbound streams share 5 MB a second.
+type narrow struct {
+	memberlist.NodeAwareTransport
+	dials atomic.Int32
+
+	mu   sync.Mutex
+	free time.Time
+}
+
+func (n *narrow) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	n.dials.Add(1)
+	conn, err := n.NodeAwareTransport.DialAddressTimeout(to, timeout)
+	if err != nil {
+		return nil, err
+	}
+	return narrowConn{conn, n}, nil
+}
+
+// carry waits until size bytes have crossed the link.
+func (n *narrow) carry(size int) {
+	n.mu.Lock()
+	delay := max(0, time.Until(n.free)) + time.Duration(size)*time.Second/5e6
+	n.free = time.Now().Add(delay)
+	n.mu.Unlock()
+	time.Sleep(delay)
+}
+
+type narrowConn struct {
+	net.Conn
+	link *narrow
+}
+
+const narrowSegment = 16 << 10
+
+func (c narrowConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b[:min(len(b), narrowSegment)])
+	c.link.carry(n)
+	return n, err
+}
+
+func (c narrowConn) Write(b []byte) (written int, err error) {
+	for written < len(b) && err == nil {
+		var n int
+		n, err = c.Conn.Write(b[written:min(len(b), written+narrowSegment)])
+		c.link.carry(n)
+		written += n
+	}
+	return written, err
+}
+
+const seedTimeout = 2 * time.Second
+
+// joinResult is what a joining node has seen.
+type joinResult struct {
+	joined, dials int
+	err           error
+	first, took   time.Duration // until the first state was merged, and until Join returned
+}
+
+// joinSeeds starts a seed for each letter of kinds, and joins them with the state own. The letters stand
+// for: healthy, empty (healthy without a state), silent, frozen, refusing the connection, having
+// another key, and waiting in LocalState.
+func joinSeeds(t *testing.T, kinds string, own, theirs []byte) (r joinResult) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: 250 * time.Microsecond}})
+		defer network.Close()
+		var seeds, silent []string
+		for i, kind := range kinds {
+			name := fmt.Sprint("seed", i)
+			user := &nodetest.BulkUser{State: theirs}
+			c := user.Config(network, name)
+			c.TCPTimeout = seedTimeout
+			switch kind {
+			case 'e':
+				user.State = nil
+			case 'k':
+				c.SecretKey = nodetest.KeyA
+			case 'w':
+				user.Before = func(string) { <-t.Context().Done() }
+			}
+			seed := nodetest.Start(t, c)
+			seeds = append(seeds, nodetest.Address(seed))
+			switch kind {
+			case 's':
+				silent = append(silent, name)
+			case 'f':
+				network.Pause(name)
+			case 'r':
+				seed.Shutdown()
+			}
+		}
+		if len(silent) > 0 {
+			network.Partition(silent)
+		}
+		began := time.Now()
+		merged := sync.OnceFunc(func() { r.first = time.Since(began) })
+		user := &nodetest.BulkUser{State: own, Before: func(method string) {
+			if method == "MergeRemoteState" {
+				merged()
+			}
+		}}
+		c := user.Config(network, "joiner")
+		c.TCPTimeout = seedTimeout
+		link := &narrow{NodeAwareTransport: c.Transport.(memberlist.NodeAwareTransport)}
+		c.Transport = link
+		r.joined, r.err = nodetest.Start(t, c).Join(seeds)
+		r.took = time.Since(began)
+		r.dials = int(link.dials.Load())
+	})
+	return r
+}
+
+func TestJoinReachesAllSeedsWithLargeStates(t *testing.T) {
+	testkit.Heavy(t)
+	large := make([]byte, 2e6)
+	huge := make([]byte, 6e6) // two at a time would outlast the timeout
+	for _, test := range []struct {
+		kinds       string
+		own, theirs []byte
+		want        int
+	}{
+		{"hhhhhhhh", nil, large, 8},
+		{"hhhhhhhh", large, nil, 8},
+		{"hh", nil, huge, 2},
+		{"ehhhhhhh", nil, large, 8},
+		{"fshhhhhh", large, large, 6},
+	} {
+		if r := joinSeeds(t, test.kinds, test.own, test.theirs); r.joined != test.want {
+			t.Errorf("%s with states of %d and %d bytes: joined %d, want %d: %v", test.kinds, len(test.own), len(test.theirs), r.joined, test.want, r.err)
+		}
+	}
+}
+
+func TestBadSeedsHardlyDelayAJoin(t *testing.T) {
+	const slack = 50 * time.Millisecond
+	for _, test := range []struct {
+		kinds       string
+		want        int
+		first, took time.Duration // without the slack
+	}{
+		{"hhhhhhhh", 8, 0, 0},
+		{"rrrrrrrh", 1, 0, 0},
+		{"kkkkkkkh", 1, 0, 0},
+		{"sssssssh", 1, 0, seedTimeout},
+		{"fffffffh", 1, 0, seedTimeout},
+		{"hfffffff", 1, 0, seedTimeout},
+		{"hhhsfsfsfsfsfsfh", 4, 0, seedTimeout + time.Second/2},
+		{"whhhhhhh", 7, time.Second / 2, seedTimeout},
+	} {
+		r := joinSeeds(t, test.kinds, []byte("own"), []byte("theirs"))
+		if r.joined != test.want || r.first > test.first+slack || r.took > test.took+slack {
+			t.Errorf("%s: joined %d in %v, the first in %v, want %d in %v and %v", test.kinds, r.joined, r.took, r.first, test.want, test.took, test.first)
+		}
+	}
+}
+
+func TestFrozenSeedsWaitInParallelAlsoForALargeState(t *testing.T) {
+	if r := joinSeeds(t, "ffffffff", make([]byte, 1e6), nil); r.took > seedTimeout+50*time.Millisecond {
+		t.Errorf("Join took %v, want about %v", r.took, seedTimeout)
+	}
+}
+
+func TestQuickJoinOpensOneStreamForEachSeed(t *testing.T) {
+	if r := joinSeeds(t, "hhhhhhhh", nil, nil); r.dials != 8 {
+		t.Errorf("%d streams were opened, want 8", r.dials)
+	}
+}
+
+// The first seed makes Join ping the second.
+func TestPingHidesNoErrorOfTheExchange(t *testing.T) {
+	var got, want *memberlist.JoinError
+	errors.As(joinSeeds(t, "fk", nil, nil).err, &got)
+	errors.As(joinSeeds(t, "kk", nil, nil).err, &want)
+	if got == nil || want == nil || got.Failures[1].Error() != want.Failures[1].Error() {
+		t.Errorf("got %v, want the second error as in %v", got, want)
+	}
+}
