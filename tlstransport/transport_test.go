@@ -77,6 +77,13 @@ func TestConnectionsReturnAfterAPartition(t *testing.T) { hubtest.Run(t, open, h
 
 func TestDeadConnectionsAreReplaced(t *testing.T) { hubtest.Run(t, open, hubtest.HostRestart) }
 
+func TestBurstsOfLargeMessagesArrive(t *testing.T) {
+	testkit.Heavy(t)
+	hubtest.Run(t, open, hubtest.Bursts)
+}
+
+func TestStreamReachesARestartedProcess(t *testing.T) { hubtest.Run(t, open, hubtest.StreamAfterKill) }
+
 func TestShutdownSendsWhatWaits(t *testing.T) { hubtest.Run(t, open, hubtest.LastWords) }
 
 func TestShutdownBreaksNoWire(t *testing.T) { hubtest.Run(t, open, hubtest.Restart) }
