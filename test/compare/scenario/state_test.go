@@ -10,11 +10,14 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-const maxStateSize = 100_000
+const (
+	mediumSize = 100_000
+	largeSize  = 1 << 20 // above the size from which the library limits streams
+)
 
 // padding fills states and messages with bytes that compression cannot remove.
 var padding = func() []byte {
-	b := make([]byte, maxStateSize)
+	b := make([]byte, 2*largeSize)
 	rand.Read(b)
 	return b
 }()
@@ -45,7 +48,11 @@ func (s *sharedState) NodeMeta(int) []byte { return []byte(s.meta.Load().(string
 
 func (s *sharedState) NotifyMsg(msg []byte) {
 	if kind(msg[0]) == direct {
-		s.m.receive(msg, 2*time.Millisecond)
+		work := 2 * time.Millisecond
+		if len(msg) == largeSize {
+			work = time.Second
+		}
+		s.m.receive(msg, work)
 		return
 	}
 	if isNew := s.add(update(msg)); isNew {
