@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"cmp"
 	"io"
 	"log"
 	"time"
@@ -36,6 +37,10 @@ type traffic struct {
 	write      func(to string) error // called before a packet leaves; with an error it does not leave
 	localState func()
 	noStreams  bool // Config.DisableTcpPings
+
+	state    func() []byte // the result of LocalState
+	merge    func(state []byte)
+	pushPull time.Duration // Config.PushPullInterval; zero means the default
 }
 
 // system is a way to configure the members of a cluster.
@@ -60,6 +65,7 @@ func createOurs(change func(*ours.Config)) func(string, *memberlisttest.Transpor
 		c := ours.DefaultLANConfig()
 		c.Name, c.Transport, c.Logger = name, &hookedTransport{t, h.write}, quiet
 		c.Events, c.Delegate, c.DisableTcpPings = ourEvents{h}, delegate{h}, h.noStreams
+		c.PushPullInterval = cmp.Or(h.pushPull, c.PushPullInterval)
 		change(c)
 		m, err := ours.Create(c)
 		if err != nil {
@@ -73,6 +79,7 @@ func createIncumbent(name string, t *memberlisttest.Transport, h hooks) (member,
 	c := theirs.DefaultLANConfig()
 	c.Name, c.Transport, c.Logger = name, theirnet.Adapt(&hookedTransport{t, h.write}), quiet
 	c.Events, c.Delegate, c.DisableTcpPings = theirEvents{h}, delegate{h}, h.noStreams
+	c.PushPullInterval = cmp.Or(h.pushPull, c.PushPullInterval)
 	m, err := theirs.Create(c)
 	if err != nil {
 		return nil, err
@@ -95,12 +102,20 @@ func (e theirEvents) NotifyUpdate(n *theirs.Node) { e.h.updated(n.Name, n.Meta) 
 // delegate has metadata, and the messages of a scenario.
 type delegate struct{ h hooks }
 
-func (d delegate) NodeMeta(int) []byte         { return d.h.meta() }
-func (delegate) MergeRemoteState([]byte, bool) {}
+func (d delegate) NodeMeta(int) []byte { return d.h.meta() }
+
+func (d delegate) MergeRemoteState(state []byte, _ bool) {
+	if d.h.merge != nil {
+		d.h.merge(state)
+	}
+}
 
 func (d delegate) LocalState(bool) []byte {
 	if d.h.localState != nil {
 		d.h.localState()
+	}
+	if d.h.state != nil {
+		return d.h.state()
 	}
 	return nil
 }
