@@ -92,6 +92,8 @@ func (c *counter) LocalState(join bool) []byte {
 	return encode(counts)
 }
 
+// MergeRemoteState gossips what is new, as NotifyMsg does. Otherwise a count that only one node has
+// would need several push/pulls to reach all.
 func (c *counter) MergeRemoteState(state []byte, join bool) { c.merge(state) }
 
 func encode(counts map[string]int) []byte {
