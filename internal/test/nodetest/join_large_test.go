@@ -71,6 +71,7 @@ const seedTimeout = 2 * time.Second
 // joinResult is what a joining node has seen.
 type joinResult struct {
 	joined, dials int
+	copies        int // calls of LocalState until the first merge
 	err           error
 	first, took   time.Duration // until the first state was merged, and until Join returned
 }
@@ -85,6 +86,10 @@ func joinSeeds(t *testing.T, kinds string, own, theirs []byte) (r joinResult) {
 		var seeds, silent []string
 		for i, kind := range kinds {
 			name := fmt.Sprint("seed", i)
+			if kind == 'f' { // the kernel accepts connections, but nothing reads them
+				seeds = append(seeds, network.Transport(name).Addr())
+				continue
+			}
 			user := &nodetest.BulkUser{State: theirs}
 			c := user.Config(network, name)
 			c.TCPTimeout = seedTimeout
@@ -101,8 +106,6 @@ func joinSeeds(t *testing.T, kinds string, own, theirs []byte) (r joinResult) {
 			switch kind {
 			case 's':
 				silent = append(silent, name)
-			case 'f':
-				network.Pause(name)
 			case 'r':
 				seed.Shutdown()
 			}
@@ -111,10 +114,16 @@ func joinSeeds(t *testing.T, kinds string, own, theirs []byte) (r joinResult) {
 			network.Partition(silent)
 		}
 		began := time.Now()
-		merged := sync.OnceFunc(func() { r.first = time.Since(began) })
+		var copies atomic.Int32
+		merged := sync.OnceFunc(func() {
+			r.first = time.Since(began)
+			r.copies = int(copies.Load())
+		})
 		user := &nodetest.BulkUser{State: own, Before: func(method string) {
 			if method == "MergeRemoteState" {
 				merged()
+			} else {
+				copies.Add(1)
 			}
 		}}
 		c := user.Config(network, "joiner")
@@ -140,7 +149,8 @@ func TestJoinReachesAllSeedsWithLargeStates(t *testing.T) {
 		{"hhhhhhhh", nil, large, 8},
 		{"hhhhhhhh", large, nil, 8},
 		{"hh", nil, huge, 2},
-		{"ehhhhhhh", nil, large, 8},
+		{"rhh", nil, huge, 2},
+		{"eeehhhhhhhh", nil, large, 11},
 		{"fshhhhhh", large, large, 6},
 	} {
 		if r := joinSeeds(t, test.kinds, test.own, test.theirs); r.joined != test.want {
@@ -149,45 +159,47 @@ func TestJoinReachesAllSeedsWithLargeStates(t *testing.T) {
 	}
 }
 
-func TestBadSeedsHardlyDelayAJoin(t *testing.T) {
+func TestBadSeedsDoNotDelayEachOther(t *testing.T) {
 	const slack = 50 * time.Millisecond
-	for _, test := range []struct {
-		kinds       string
-		want        int
-		first, took time.Duration // without the slack
-	}{
-		{"hhhhhhhh", 8, 0, 0},
-		{"rrrrrrrh", 1, 0, 0},
-		{"kkkkkkkh", 1, 0, 0},
-		{"sssssssh", 1, 0, seedTimeout},
-		{"fffffffh", 1, 0, seedTimeout},
-		{"hfffffff", 1, 0, seedTimeout},
-		{"hhhsfsfsfsfsfsfh", 4, 0, seedTimeout + time.Second/2},
-		{"whhhhhhh", 7, time.Second / 2, seedTimeout},
-	} {
-		r := joinSeeds(t, test.kinds, []byte("own"), []byte("theirs"))
-		if r.joined != test.want || r.first > test.first+slack || r.took > test.took+slack {
-			t.Errorf("%s: joined %d in %v, the first in %v, want %d in %v and %v", test.kinds, r.joined, r.took, r.first, test.want, test.took, test.first)
+	for _, own := range [][]byte{[]byte("small"), make([]byte, 300<<10)} {
+		transfer := time.Duration(len(own)) * time.Second / 5e6
+		for kinds, took := range map[string]time.Duration{
+			"rrrrrrrh": transfer,
+			"sssssssh": seedTimeout,
+			"fffffffh": seedTimeout,
+			"hfffffff": seedTimeout,
+		} {
+			r := joinSeeds(t, kinds, own, []byte("theirs"))
+			if r.joined != 1 || r.first > transfer+slack || r.took > took+slack {
+				t.Errorf("%s, %d bytes: joined %d after %v, and returned after %v, want 1 after %v, and %v", kinds, len(own), r.joined, r.first, r.took, transfer, took)
+			}
 		}
 	}
 }
 
-func TestFrozenSeedsWaitInParallelAlsoForALargeState(t *testing.T) {
-	if r := joinSeeds(t, "ffffffff", make([]byte, 1e6), nil); r.took > seedTimeout+50*time.Millisecond {
-		t.Errorf("Join took %v, want about %v", r.took, seedTimeout)
+func TestSmallStatesTravelInParallel(t *testing.T) {
+	r := joinSeeds(t, "whwhwhkh", []byte("own"), []byte("theirs"))
+	if r.dials != 8 || r.first > 5*time.Millisecond || r.took > seedTimeout+5*time.Millisecond {
+		t.Errorf("%d streams, the first state after %v, and the end after %v, want 8, at once, and %v", r.dials, r.first, r.took, seedTimeout)
 	}
 }
 
-func TestQuickJoinOpensOneStreamForEachSeed(t *testing.T) {
-	if r := joinSeeds(t, "hhhhhhhh", nil, nil); r.dials != 8 {
-		t.Errorf("%d streams were opened, want 8", r.dials)
+// Each exchange in progress holds a copy of a large state.
+func TestJoinHoldsOneLargeStateAtATime(t *testing.T) {
+	large := make([]byte, 1e6)
+	const transfer = 200 * time.Millisecond
+	if r := joinSeeds(t, "hhhhhhhh", nil, large); r.first > transfer+50*time.Millisecond || r.dials != 8 {
+		t.Errorf("the first answer was merged after %v, with %d streams, want %v and 8", r.first, r.dials, transfer)
+	}
+	if r := joinSeeds(t, "hhhhhhhh", large, []byte("theirs")); r.copies > 2 {
+		t.Errorf("LocalState was called %d times before the first merge, want 2: for its size, and to send it", r.copies)
 	}
 }
 
-// The first seed makes Join ping the second.
+// A large state makes Join ping the seeds.
 func TestPingHidesNoErrorOfTheExchange(t *testing.T) {
 	var got, want *memberlist.JoinError
-	errors.As(joinSeeds(t, "fk", nil, nil).err, &got)
+	errors.As(joinSeeds(t, "kk", make([]byte, 300<<10), nil).err, &got)
 	errors.As(joinSeeds(t, "kk", nil, nil).err, &want)
 	if got == nil || want == nil || got.Failures[1].Error() != want.Failures[1].Error() {
 		t.Errorf("got %v, want the second error as in %v", got, want)
