@@ -29,88 +29,94 @@ type userData struct {
 	waiting atomic.Int64 // changes only under mu
 
 	mu    sync.Mutex // leaf lock
-	queue []*request // oldest first
+	queue []*item    // oldest first
 
-	// The program has taken data if waiting falls below lowest. The return of just any callback
-	// would not show that: short items still fit beside those of a blocked callback.
-	lowest    int64
+	// The program has taken data if a callback of an earlier period returns. Just any callback would
+	// not show that: short items still fit beside those of a blocked callback.
+	period    int
 	blockedAt time.Time // when callbacks count as blocked, unless the program takes data; or zero
 }
 
-// request is an item that waits for room.
-type request struct {
-	cost  int64
-	given chan struct{} // closed when cost has been counted
+// item is one message or state.
+type item struct {
+	cost   int64
+	period int           // in which it has found room
+	given  chan struct{} // closed if it has found room after a wait
 }
 
-// take counts cost bytes, and reports whether they have found room.
-func (u *userData) take(cost int64) bool {
+// take counts an item, and reports whether it has found room. An item that can wait lets earlier
+// ones go first, or a large item would never fit.
+func (u *userData) take(it *item, canWait bool) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.add(cost)
-}
-
-// add is take for a caller that holds u.mu.
-func (u *userData) add(cost int64) bool {
-	waiting := u.waiting.Load()
-	if waiting > 0 && waiting+cost > userDataMax {
+	if canWait && len(u.queue) > 0 {
 		return false
 	}
-	u.waiting.Add(cost)
+	return u.add(it)
+}
+
+// add counts an item if it fits. The caller holds u.mu.
+func (u *userData) add(it *item) bool {
+	waiting := u.waiting.Load()
+	if waiting > 0 && waiting+it.cost > userDataMax {
+		return false
+	}
+	u.waiting.Add(it.cost)
+	it.period = u.period
 	return true
 }
 
 // await is like take, but waits for up to timeout, or until ctx ends or callbacks are blocked.
-func (u *userData) await(ctx context.Context, cost int64, timeout time.Duration) bool {
+func (u *userData) await(ctx context.Context, it *item, timeout time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r := &request{cost, make(chan struct{})}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.add(cost) {
+	if len(u.queue) == 0 && u.add(it) {
 		return true
 	}
-	u.queue = append(u.queue, r)
+	it.given = make(chan struct{})
+	u.queue = append(u.queue, it)
 	if u.blockedAt.IsZero() {
-		u.expectProgress()
+		u.beginPeriod()
 	}
 	for ctx.Err() == nil && time.Now().Before(u.blockedAt) {
 		blocked := time.After(time.Until(u.blockedAt))
 		u.mu.Unlock()
 		select {
-		case <-r.given:
+		case <-it.given:
 		case <-blocked:
 		case <-ctx.Done():
 		}
 		u.mu.Lock()
-		if !slices.Contains(u.queue, r) {
+		if !slices.Contains(u.queue, it) {
 			return true
 		}
 	}
-	u.queue = slices.DeleteFunc(u.queue, func(other *request) bool { return other == r })
-	return false
+	u.queue = slices.DeleteFunc(u.queue, func(other *item) bool { return other == it })
+	return u.add(it) // a short item may fit although those before it do not
 }
 
 // release undoes take or await, and gives the room to the items that wait for it.
-func (u *userData) release(cost int64) {
+func (u *userData) release(it *item) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	left := u.waiting.Add(-cost)
-	for len(u.queue) > 0 && u.add(u.queue[0].cost) {
+	u.waiting.Add(-it.cost)
+	for len(u.queue) > 0 && u.add(u.queue[0]) {
 		close(u.queue[0].given)
 		u.queue = slices.Delete(u.queue, 0, 1)
 	}
 	switch {
-	case left >= u.lowest:
+	case it.period == u.period:
 	case len(u.queue) > 0:
-		u.expectProgress()
+		u.beginPeriod()
 	default:
 		u.blockedAt = time.Time{}
 	}
 }
 
-// expectProgress gives the program CallbackTimeout to take data. The caller holds u.mu.
-func (u *userData) expectProgress() {
-	u.lowest = u.waiting.Load()
+// beginPeriod gives the program CallbackTimeout to take data. The caller holds u.mu.
+func (u *userData) beginPeriod() {
+	u.period++
 	u.blockedAt = time.Now().Add(CallbackTimeout)
 }

@@ -29,17 +29,24 @@ func (c *Conn) ExplainTimeout(err error) error {
 	closed := sockets.ClosedByPeer(err) || errors.Is(err, io.ErrUnexpectedEOF)
 	expiredThere := closed && time.Since(c.opened) >= timeout-timeout/10
 	muchData := c.sent > largeFrame || c.read > underWay
+	silent := expired && c.own && c.read == 0
 	switch {
 	case muchData && (expired || expiredThere):
 		if unanswered, ok := backport.AsType[*noAnswerError](err); ok {
 			err = unanswered.cause // omit the hint about labels
 		}
-		return fmt.Errorf("%w: %w (%s); it has %d KiB or more", err, reason.ErrLongTransfer, human.Duration(timeout), max(c.sent, c.read)>>10)
-	case expired && c.own && c.read == 0:
-		return fmt.Errorf("%w: connected, but no answer within TCPTimeout (%s); the other node may be frozen, or its LocalState too slow", err, human.Duration(timeout))
+		err = fmt.Errorf("%w: %w (%s); it has %d KiB or more", err, reason.ErrLongTransfer, human.Duration(timeout), max(c.sent, c.read)>>10)
+		if silent {
+			return fmt.Errorf("%w; or %s", err, causesOfSilence)
+		}
+		return err
+	case silent:
+		return fmt.Errorf("%w: connected, but no answer within TCPTimeout (%s); %s", err, human.Duration(timeout), causesOfSilence)
 	case expiredThere && !c.own && c.sent > 0:
 		return fmt.Errorf("%w: %w (%s)", err, reason.ErrLateAnswer, human.Duration(timeout))
 	default:
 		return err
 	}
 }
+
+const causesOfSilence = "the other node may be frozen, or its LocalState too slow"

@@ -23,6 +23,10 @@ func TestTimeoutNamesItsCauseAndTheSetting(t *testing.T) {
 	}{
 		"large state of the seed":   {new(nodetest.BulkUser), &nodetest.BulkUser{State: large}, tooLarge, tooLarge},
 		"large state of the joiner": {&nodetest.BulkUser{State: large}, new(nodetest.BulkUser), tooLarge, tooLarge},
+		"slow LocalState after a large request": {
+			&nodetest.BulkUser{State: large[:300<<10]}, &nodetest.BulkUser{Before: slowly},
+			"or its LocalState too slow", "LocalState took 3.0s",
+		},
 		"slow LocalState of the seed": {
 			new(nodetest.BulkUser), &nodetest.BulkUser{Before: slowly},
 			"no answer within TCPTimeout (2.0s); the other node may be frozen, or its LocalState too slow",

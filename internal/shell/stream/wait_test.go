@@ -180,6 +180,20 @@ func TestMessagesWaitAsLongAsTheProgramTakesSome(t *testing.T) {
 	})
 }
 
+func TestLargeMessageAmongSmallerOnesIsNotLost(t *testing.T) {
+	testkit.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFlooded(t, time.Second)
+		f.send("10.0.0.2", 45, mib)
+		f.send("10.0.0.2", 1, 19*mib)
+		f.send("10.0.0.2", 100, mib)
+		time.Sleep(3 * time.Minute)
+		if got := f.user.Messages.Load(); got != 146 {
+			t.Errorf("%d of 146 messages have arrived. The log:\n%s", got, f.user.Log.Text())
+		}
+	})
+}
+
 func TestFloodOfABlockedProgramKeepsNobodyOut(t *testing.T) {
 	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -207,6 +221,9 @@ func TestFloodOfABlockedProgramKeepsNobodyOut(t *testing.T) {
 			t.Errorf("%d streams wait for a blocked program, with %d bytes", streams.Waiting(), streams.Borrowed())
 		}
 		f.wantAnswer(t, "10.0.0.2", mib, 0)
+		if got := f.user.States.Load(); got < 12 {
+			t.Errorf("%d small states were merged, want all 12, because they fit", got)
+		}
 		log := f.user.Log.Text()
 		for _, limit := range []string{"wait for the Delegate already (limit 67108864)", "(limit 128 MiB and 8 more)"} {
 			if !strings.Contains(log, limit) || strings.Contains(log, "port is open") {
