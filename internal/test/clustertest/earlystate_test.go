@@ -112,6 +112,40 @@ func TestMemberThatHasOnlyReceivedAStateCatchesUp(t *testing.T) {
 	})
 }
 
+// digestedBitSet makes push/pulls carry only differences. Without a digest, they send the state.
+type digestedBitSet struct {
+	*bitSet
+	hasDigest bool
+}
+
+func (s digestedBitSet) StateDigest() []byte {
+	if !s.hasDigest {
+		return nil
+	}
+	return []byte{byte(s.bits.Load())}
+}
+
+func TestUserStateThatWasEmptyInAllJoinsCatchesUp(t *testing.T) {
+	testkit.Slow(t)
+	const interval = 5 * time.Minute
+	for _, hasDigest := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			states := bitSets{omitEmpty: true}
+			c := memberlisttest.NewCluster(t, 3, func(conf *memberlist.Config) {
+				states.configure(conf)
+				conf.Delegate = digestedBitSet{conf.Delegate.(*bitSet), hasDigest}
+				conf.PushPullInterval = interval
+			})
+			states.set(1, numbered(1, 3)...)
+			time.Sleep(2*interval + time.Minute)
+			states.set(2, numbered(1, 2)...)
+			cutOffFor(3*time.Second, c.Network, "n3")
+			time.Sleep(5 * time.Second)
+			states.check(t, 3, "n3")
+		})
+	}
+}
+
 func TestUserStateCatchesUpAfterAPartition(t *testing.T) {
 	testkit.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
