@@ -147,10 +147,17 @@ func (f *flooded) send(host string, n, size int) {
 	}
 }
 
-// wantAnswer checks that the node answers a ping, and a join with a state of size bytes.
-func (f *flooded) wantAnswer(t *testing.T, host string, size int, within time.Duration) {
+// plainJoin returns a join with a state of size bytes.
+func plainJoin(size int) []byte {
+	return append(wire.PushPullHeader{Join: true, UserStateLen: size}.Append(nil), make([]byte, size)...)
+}
+
+// packedJoin is like plainJoin, but the node learns the type only when it has the memory.
+func packedJoin(size int) []byte { return wire.AppendCompressed(nil, plainJoin(size)) }
+
+// wantAnswer checks that the node answers a ping, and this join.
+func (f *flooded) wantAnswer(t *testing.T, host string, join []byte, within time.Duration) {
 	t.Helper()
-	join := append(wire.PushPullHeader{Join: true, UserStateLen: size}.Append(nil), make([]byte, size)...)
 	for want, request := range map[wire.Type][]byte{wire.TypeAck: wire.Ping{}.Append(nil), wire.TypePushPull: join} {
 		began := time.Now()
 		conn := f.open(host)
@@ -169,9 +176,9 @@ func TestMessagesWaitAsLongAsTheProgramTakesSome(t *testing.T) {
 		const work = time.Second / 2
 		f := newFlooded(t, work)
 		f.send("10.0.0.2", messages, mib)
-		f.wantAnswer(t, "10.0.0.3", 4*mib, 0)
-		f.wantAnswer(t, "10.0.0.2", 100, 0)
-		f.wantAnswer(t, "10.0.0.2", 4*mib, 6*work) // five messages make room for it
+		f.wantAnswer(t, "10.0.0.3", packedJoin(4*mib), 0)
+		f.wantAnswer(t, "10.0.0.2", packedJoin(100), 0)
+		f.wantAnswer(t, "10.0.0.2", packedJoin(4*mib), 6*work) // five messages make room for it
 		time.Sleep(messages * work)
 		synctest.Wait()
 		if got := f.user.Messages.Load(); got != messages {
@@ -208,21 +215,22 @@ func TestFloodOfABlockedProgramKeepsNobodyOut(t *testing.T) {
 		if n := streams.Borrowed(); n > stream.LargeBytes {
 			t.Errorf("large frames have %d bytes, want at most %d", n, stream.LargeBytes)
 		}
-		f.wantAnswer(t, "10.0.0.2", 100, 0)
-		f.wantAnswer(t, "10.0.0.4", mib, 0)
+		f.wantAnswer(t, "10.0.0.2", packedJoin(100), 0)
+		f.wantAnswer(t, "10.0.0.2", plainJoin(mib), 0)
+		f.wantAnswer(t, "10.0.0.4", packedJoin(mib), 0)
 
 		// Callbacks for states keep returning, which must not hide that NotifyMsg is blocked.
 		for range 11 {
 			time.Sleep(time.Second)
-			f.wantAnswer(t, "10.0.0.4", 100, 0)
+			f.wantAnswer(t, "10.0.0.4", packedJoin(100), 0)
 		}
 		f.send("10.0.0.2", 10, mib)
 		if n := streams.Waiting() + streams.Borrowed() + streams.LargeFrames(); n != 0 {
 			t.Errorf("%d streams wait for a blocked program, with %d bytes", streams.Waiting(), streams.Borrowed())
 		}
-		f.wantAnswer(t, "10.0.0.2", mib, 0)
+		f.wantAnswer(t, "10.0.0.2", packedJoin(mib), 0)
 		if got := f.user.States.Load(); got < 12 {
-			t.Errorf("%d small states were merged, want all 12, because they fit", got)
+			t.Errorf("%d states were merged, want the 12 small ones, because they fit", got)
 		}
 		log := f.user.Log.Text()
 		for _, limit := range []string{"wait for the Delegate already (limit 67108864)", "(limit 128 MiB and 8 more)"} {
@@ -236,18 +244,15 @@ func TestFloodOfABlockedProgramKeepsNobodyOut(t *testing.T) {
 // An old member list could bring back members that have gone.
 func TestPushPullWaitsOnlyForTCPTimeout(t *testing.T) {
 	testkit.Heavy(t)
-	join := append(wire.PushPullHeader{Join: true, UserStateLen: 8 * mib}.Append(nil), make([]byte, 8*mib)...)
-	for name, frame := range map[string][]byte{"plain": join, "compressed": wire.AppendCompressed(nil, join)} {
-		synctest.Test(t, func(t *testing.T) {
-			f := newFlooded(t, 2*time.Second)
-			f.send("10.0.0.2", 200, mib)
-			conn := f.open("10.0.0.2")
-			go conn.Write(frame)
-			if answer, _ := io.ReadAll(conn); len(answer) > 0 && wire.Type(answer[0]) == wire.TypePushPull {
-				t.Errorf("%s: a push/pull that has waited for 16 s was answered", name)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFlooded(t, 2*time.Second)
+		f.send("10.0.0.2", 200, mib)
+		conn := f.open("10.0.0.2")
+		go conn.Write(packedJoin(8 * mib))
+		if answer, _ := io.ReadAll(conn); len(answer) > 0 && wire.Type(answer[0]) == wire.TypePushPull {
+			t.Error("a push/pull that has waited for 16 s was answered")
+		}
+	})
 }
 
 // A push/pull that is refused because of the limit must not end one that is being answered.
