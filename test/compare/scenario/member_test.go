@@ -98,6 +98,12 @@ func (m *member) follow(join func(context.Context, []string) (int, error)) {
 	seeds.Follow(m.c.ctx, m.list, seedAddresses, seeds.JoinWith(timed))
 }
 
+func (m *member) join(seed *member) {
+	defer m.c.tally.took(joins, time.Now())
+	_, err := m.list.Join([]string{seed.list.LocalNode().Address()})
+	m.c.tally.called(err)
+}
+
 func (m *member) handle(event serf.Event) {
 	switch event := event.(type) {
 	case serf.UserEvent:
