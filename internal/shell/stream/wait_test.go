@@ -40,7 +40,7 @@ func TestBurstOfLargeMessagesArrives(t *testing.T) {
 		"over a long distance with a key": {messages: 32, speed: 1, key: nodetest.KeyA},
 		"more than is read at a time":     {messages: 160, speed: 1},
 		"for a slow program":              {messages: 100, speed: 100, work: time.Second / 5, key: nodetest.KeyA},
-		"more than all memory":            {messages: 250, speed: 100, work: time.Second},
+		"more than all memory":            {messages: 300, speed: 100, work: time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

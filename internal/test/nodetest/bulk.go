@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/memberlisttest"
@@ -70,6 +71,7 @@ func SendBurst(t *testing.T, from, to *memberlist.Memberlist, n int, msg []byte)
 				t.Errorf("one of %d calls of SendReliable: %v", n, err)
 			}
 		})
+		time.Sleep(time.Microsecond) // memberlisttest refuses over 128 dials that arrive in one instant
 	}
 	all.Wait()
 }
