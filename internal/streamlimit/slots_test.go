@@ -2,6 +2,7 @@ package streamlimit
 
 import (
 	"context"
+	"net"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -38,4 +39,18 @@ func TestLargeFramesAreFew(t *testing.T) {
 			t.Errorf("the wait went on for %v after its context had ended", time.Since(began))
 		}
 	})
+}
+
+func TestOnlyAnIncompleteFrameIsClosedAsSlow(t *testing.T) {
+	for _, complete := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := Slots{Most: 1, PerSource: 1}
+			conn, _ := net.Pipe()
+			p.SetComplete(p.TryTake(conn, netip.Addr{}), complete)
+			p.Take(t.Context(), NewSlot(nil, netip.Addr{}), Whole, func() time.Duration { return time.Minute })
+			if closed := conn.SetDeadline(time.Time{}) != nil; closed == complete {
+				t.Errorf("complete is %v and closed is %v, want them to differ", complete, closed)
+			}
+		})
+	}
 }

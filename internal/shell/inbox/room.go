@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// userDataMax bounds the bytes from streams that wait for the Delegate, or are in its
-	// callbacks. A single item may be longer if no other waits.
+	// userDataMax bounds the bytes of messages from streams that wait for the Delegate or are in its
+	// callbacks, and those of user states. A single item may be longer if no other waits.
 	userDataMax = 64 << 20
 
 	// userDataCost is added to the length of each item, because its goroutine

@@ -113,7 +113,7 @@ func TestSlowCallbacksKeepNobodyOut(t *testing.T) {
 					}
 				}
 			}
-			waiting := nodetest.FieldOf[atomic.Int64](nodetest.PartOf[inbox.Inbox](m), "userData", "waiting").Load()
+			waiting := nodetest.FieldOf[atomic.Int64](nodetest.PartOf[inbox.Inbox](m), "userStates", "waiting").Load()
 			if joined != 1+3*stream.MaxPushPulls || states != 3*stream.MaxPushPulls || waiting != 0 {
 				t.Errorf("%d joins, %d states, %d bytes wait", joined, states, waiting)
 			}

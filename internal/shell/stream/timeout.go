@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"time"
 
@@ -18,7 +19,7 @@ import (
 const underWay = 16 << 10
 
 // ExplainTimeout adds the likely cause to the error of a stream that has outlasted TCPTimeout at
-// either end. It returns other errors unchanged.
+// either end, or was given up for a lack of memory. It returns other errors unchanged.
 func (c *Conn) ExplainTimeout(err error) error {
 	if err == nil {
 		return nil
@@ -30,7 +31,10 @@ func (c *Conn) ExplainTimeout(err error) error {
 	expiredThere := closed && time.Since(c.opened) >= timeout-timeout/10
 	muchData := c.sent > largeFrame || c.read > underWay
 	silent := expired && c.own && c.read == 0
+	evicted := c.slot != nil && errors.Is(err, net.ErrClosed) && !c.own
 	switch {
+	case evicted, closed && c.waited > 0:
+		return fmt.Errorf("%w: %w", err, reason.ErrBusy)
 	case muchData && (expired || expiredThere):
 		if unanswered, ok := backport.AsType[*noAnswerError](err); ok {
 			err = unanswered.cause // omit the hint about labels

@@ -219,24 +219,37 @@ func TestFloodOfABlockedProgramKeepsNobodyOut(t *testing.T) {
 		f.wantAnswer(t, "10.0.0.2", plainJoin(mib), 0)
 		f.wantAnswer(t, "10.0.0.4", packedJoin(mib), 0)
 
-		// Callbacks for states keep returning, which must not hide that NotifyMsg is blocked.
-		for range 11 {
-			time.Sleep(time.Second)
-			f.wantAnswer(t, "10.0.0.4", packedJoin(100), 0)
+		synctest.Wait()
+		if got := f.user.States.Load(); got != 3 {
+			t.Errorf("%d states were merged during the flood, want all 3", got)
 		}
+		time.Sleep(11 * time.Second)
 		f.send("10.0.0.2", 10, mib)
 		if n := streams.Waiting() + streams.Borrowed() + streams.LargeFrames(); n != 0 {
 			t.Errorf("%d streams wait for a blocked program, with %d bytes", streams.Waiting(), streams.Borrowed())
 		}
 		f.wantAnswer(t, "10.0.0.2", packedJoin(mib), 0)
-		if got := f.user.States.Load(); got < 12 {
-			t.Errorf("%d states were merged, want the 12 small ones, because they fit", got)
-		}
 		log := f.user.Log.Text()
 		for _, limit := range []string{"wait for the Delegate already (limit 67108864)", "(limit 128 MiB and 8 more)"} {
 			if !strings.Contains(log, limit) || strings.Contains(log, "port is open") {
 				t.Errorf("the log must say %q, and not blame the port:\n%s", limit, log)
 			}
+		}
+	})
+}
+
+func TestSenderThatGivesUpIsBlamedOnTheLimit(t *testing.T) {
+	testkit.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFlooded(t, 2*time.Second)
+		f.send("10.0.0.2", 200, mib)
+		conn := f.open("10.0.0.2")
+		conn.SetDeadline(time.Now().Add(time.Second))
+		conn.Write(append(wire.UserHeader{UserMsgLen: mib}.Append(nil), make([]byte, mib)...))
+		conn.Close()
+		time.Sleep(5 * time.Second)
+		if log := f.user.Log.Text(); !strings.Contains(log, "(limit 128 MiB and 8 more)") {
+			t.Errorf("the log does not name the limit:\n%s", log)
 		}
 	})
 }
