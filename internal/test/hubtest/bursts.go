@@ -2,19 +2,20 @@ package hubtest
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"sync"
 	"time"
 
 	"github.com/swimguard/memberlist"
 )
 
-// Bursts checks that bursts of large messages arrive whole, without and with a key. The last one
-// exceeds the memory for large frames, so some streams wait unread.
+// Bursts checks that bursts of large messages arrive whole, without and with a key.
 func Bursts(c *Cluster) {
 	for i, burst := range []struct {
 		messages, size int
 		key            []byte
-	}{{32, 1 << 20, nil}, {32, 200 << 10, make([]byte, 16)}, {48, 4 << 20, nil}} {
+	}{{32, 1 << 20, nil}, {32, 200 << 10, make([]byte, 16)}} {
 		c.Change = func(conf *memberlist.Config) {
 			conf.EnableCompression = false
 			conf.SecretKey = burst.key
@@ -32,6 +33,29 @@ func Bursts(c *Cluster) {
 		if got := to.TakeMessages(); got != burst.messages {
 			c.Errorf("%d of %d messages of %d bytes have arrived\n%s", got, burst.messages, burst.size, to.Log())
 		}
+	}
+}
+
+// UnreadStreams checks that streams which wait unread, as for memory, stop no other stream.
+func UnreadStreams(c *Cluster) {
+	from, _ := c.Transport("from", c.Authority.Config("from"))
+	to, socket := c.Transport("to", c.Authority.Config("to"))
+	msg := make([]byte, 256<<10)
+	var last net.Conn
+	for i := range 40 {
+		conn, err := from.DialAddressTimeout(memberlist.Address{Addr: socket.Node.Addr(), Name: "to"}, time.Second)
+		if err != nil {
+			c.Fatalf("stream %d was not opened: %v", i, err)
+		}
+		defer conn.Close()
+		last = <-to.StreamCh()
+		defer last.Close()
+		go conn.Write(msg)
+		time.Sleep(100 * time.Millisecond)
+	}
+	last.SetDeadline(time.Now().Add(time.Second))
+	if n, err := io.ReadFull(last, make([]byte, len(msg))); err != nil {
+		c.Errorf("the last stream has carried %d of %d bytes: %v", n, len(msg), err)
 	}
 }
 
