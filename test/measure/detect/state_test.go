@@ -157,15 +157,16 @@ func halvesApart(mergeGossips bool) func(*cluster) time.Duration {
 // stateScenes return the time from the end of a fault until all members have all keys.
 var stateScenes = []struct {
 	name   string
+	nodes  int           // the size in the table
 	target time.Duration // for the median
 	play   func(*cluster) time.Duration
 }{
-	{"both seeds restart without state after 40 s", 2 * time.Second, func(c *cluster) time.Duration {
+	{"both seeds restart after 40 s", 10, 2 * time.Second, func(c *cluster) time.Duration {
 		r := replicate(c, false, 0)
 		c.startAtRest()
 		return restartSeeds(c, r)
 	}},
-	{"the same, with Alertmanager's timing", 2 * time.Second, func(c *cluster) time.Duration {
+	{"the same, with Alertmanager's timing", 10, 2 * time.Second, func(c *cluster) time.Duration {
 		r := replicate(c, false, time.Minute)
 		c.startAtRest()
 		seeds := map[*node]string{c.nodes[0]: c.nodes[0].addr, c.nodes[1]: c.nodes[1].addr}
@@ -176,7 +177,7 @@ var stateScenes = []struct {
 		}
 		return restartSeeds(c, r)
 	}},
-	{"one is cut off for 3 s", 2 * time.Second, func(c *cluster) time.Duration {
+	{"one is cut off for 3 s", 60, 2 * time.Second, func(c *cluster) time.Duration {
 		r := replicate(c, false, 0)
 		c.startAtRest()
 		last := len(c.nodes) - 1
@@ -187,28 +188,23 @@ var stateScenes = []struct {
 		c.network.Heal()
 		return r.untilComplete()
 	}},
-	{"two halves are apart for 5 min", 10 * time.Second, halvesApart(false)},
-	{"the same, and the merge gossips", 2 * time.Second, halvesApart(true)},
+	{"halves are apart for 5 min", 60, 10 * time.Second, halvesApart(false)},
+	{"the same, and the merge gossips", 60, 2 * time.Second, halvesApart(true)},
 }
 
+// The targets hold at all sizes. The table shows one size for each scene.
 func TestSharedState(t *testing.T) {
-	sizes := sized([]int{10}, []int{3, 10, 60})
-	cells := []any{"this library / " + incumbent.name}
-	for _, n := range sizes {
-		cells = append(cells, fmt.Sprint(n, " members"))
-	}
-	head(t, cells...)
+	head(t, "", "members", current.name, incumbent.name)
 	for _, scene := range stateScenes {
 		play := func(c *cluster, took *times) { *took = append(*took, scene.play(c)) }
-		cells := []any{scene.name}
-		for _, n := range sizes {
+		for _, n := range sized([]int{10}, []int{3, 10, 60}) {
 			us := repeat(t, current, options{nodes: n}, runs(20, 20), play)
-			them := repeat(t, incumbent, options{nodes: n}, runs(1, 7), play)
-			cells = append(cells, pair(us, them))
 			if us.median() > scene.target || us.most() == never {
 				target.Missed(t, fmt.Sprintf("%s, among %d", scene.name, n), secs(scene.target), us)
 			}
+			if n == sized(10, scene.nodes) {
+				row(t, scene.name, n, us, repeat(t, incumbent, options{nodes: n}, runs(1, 7), play))
+			}
 		}
-		row(t, cells...)
 	}
 }
