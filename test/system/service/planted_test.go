@@ -102,6 +102,16 @@ var planted = []struct {
 		Old:  "case result == notLossy, s.recovered:",
 		New:  "case result == notLossy && !isPlanted, s.recovered:",
 	}}},
+	{"a seed pings a stale member only once", 0, joinListsAll, []plantfault.Edit{{
+		File: "internal/swim/reconcile/stale.go",
+		Old:  "case ping != nil && now.Sub(ping.sent) >= min(",
+		New:  "case ping != nil && !isPlanted && now.Sub(ping.sent) >= min(",
+	}}},
+	{"new members get no gossip for 8 s", 0, delivered, []plantfault.Edit{{ // resembles a known failure
+		File: "internal/swim/core/gossip_targets.go",
+		Old:  "case m == c.self || m.State() == swim.Left:",
+		New:  "case m == c.self || m.State() == swim.Left || (isPlanted && c.table.StateAge(now, m) < 8*time.Second):",
+	}}},
 	{"a repair is delivered twice", 5, atMostOnce, []plantfault.Edit{{
 		File: "broadcast/core.go",
 		Old:  "c.stats.Repaired++",
@@ -111,9 +121,30 @@ var planted = []struct {
 
 // scripted has a day in place of the seed, for a fault that random days find only on some schedules.
 var scripted = map[string]string{
-	"member lists are not repaired": missedKills,
-	"a lossy member never returns":  "cluster nodes=5 seed=1 ends=3m lease=10s timing=wan\n5s lossy n4 share=0.8 for=100s in",
-	"Missed is never called":        "cluster nodes=5 seed=1 ends=2m lease=10s\n5s partition n4 for=100s",
+	"member lists are not repaired":         missedKills,
+	"a lossy member never returns":          "cluster nodes=5 seed=1 ends=3m lease=10s timing=wan\n5s lossy n4 share=0.8 for=100s in",
+	"a seed pings a stale member only once": joinsAfterOutages(),
+	"new members get no gossip for 8 s":     eventsInRollouts,
+	"Missed is never called":                "cluster nodes=5 seed=1 ends=2m lease=10s\n5s partition n4 for=100s",
+}
+
+// eventsInRollouts has so few events that a new replica seldom misses two of them.
+const eventsInRollouts = `cluster nodes=34 seed=1 ends=17m lease=10s messages=serf writes=rare
+	5s rollout
+	205s rollout
+	405s rollout
+	605s rollout
+	805s rollout
+	1005s rollout`
+
+// joinsAfterOutages returns a day on which a replica joins the only seed each time that has become
+// healthy after an outage. The seed loses 2 % of its packets, which is no fault.
+func joinsAfterOutages() string {
+	day := "cluster nodes=40 seed=1 ends=15m lease=10s seeds=first timing=wan writes=rare\n0s lossy n0 share=0.02 for=15m"
+	for i := range 8 {
+		day += fmt.Sprintf("\n%ds partition n0 for=35s\n%ds scale n1 for=1s", 10+110*i, 105+110*i)
+	}
+	return day
 }
 
 func TestChecksFindPlantedFaults(t *testing.T) {

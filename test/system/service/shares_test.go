@@ -26,6 +26,7 @@ var checks = []struct{ name, of string }{
 	{joinsFirst, "starts"},
 	{noProblem, "seconds"},
 	{splitShows, "seconds"},
+	{joinListsAll, "joins of a lone replica"},
 	{answerersReady, "seconds of a member"},
 	{answerersListed, "seconds of a member"},
 	{staleCache, "seconds of a member"},
