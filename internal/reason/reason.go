@@ -166,7 +166,7 @@ var list = [count]struct{ name, meaning, advice string }{
 		"Nothing while members join or leave: the other node asks again."},
 	QueueFull: {"queue full",
 		"The user message found too many others waiting for Delegate.NotifyMsg.",
-		"Make NotifyMsg return sooner, or raise Config.HandoffQueueDepth."},
+		"Make NotifyMsg return sooner, or for UDP raise Config.HandoffQueueDepth."},
 	BadRecord: {"bad record",
 		"The alive message has incarnation 0, an invalid address, no name, or a name or metadata that is too long.", probably},
 	BadAccusation: {"bad accusation",
