@@ -123,5 +123,5 @@ func (e *EarlyState) returnedWithOthers(now time.Time, m *table.Member) bool {
 
 // enabled is false for package serf, which has UserStateSyncDue instead.
 func (e *EarlyState) enabled() bool {
-	return e.hasState && !e.p.StateRepairs && e.p.PushPullInterval > 0
+	return e.hasState && !e.p.StateRepairs && e.p.PushPullInterval > 0 && e.p.Has(swim.MechEarlyState)
 }

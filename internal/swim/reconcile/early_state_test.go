@@ -98,6 +98,7 @@ func TestWhoExchangesNoStateEarly(t *testing.T) {
 	for name, change := range map[string]func(*earlyNode){
 		"a program without state": func(n *earlyNode) { n.Early.hasState = false },
 		"package serf":            func(n *earlyNode) { n.p.StateRepairs = true },
+		"an experiment":           func(n *earlyNode) { n.p.Off = swim.MechEarlyState },
 		"no push/pulls":           func(n *earlyNode) { n.p.PushPullInterval = 0 },
 	} {
 		n := newEarlyNode(10)
