@@ -94,7 +94,16 @@ func (u *userData) await(ctx context.Context, it *item, timeout time.Duration) b
 		}
 	}
 	u.queue = slices.DeleteFunc(u.queue, func(other *item) bool { return other == it })
+	u.serveQueue()
 	return u.add(it) // a short item may fit although those before it do not
+}
+
+// serveQueue gives room to the first items of the queue, as far as they fit. The caller holds u.mu.
+func (u *userData) serveQueue() {
+	for len(u.queue) > 0 && u.add(u.queue[0]) {
+		close(u.queue[0].given)
+		u.queue = slices.Delete(u.queue, 0, 1)
+	}
 }
 
 // release undoes take or await, and gives the room to the items that wait for it.
@@ -102,10 +111,7 @@ func (u *userData) release(it *item) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.waiting.Add(-it.cost)
-	for len(u.queue) > 0 && u.add(u.queue[0]) {
-		close(u.queue[0].given)
-		u.queue = slices.Delete(u.queue, 0, 1)
-	}
+	u.serveQueue()
 	switch {
 	case it.period == u.period:
 	case len(u.queue) > 0:

@@ -66,6 +66,34 @@ func TestLargeAnswerIsNotCopied(t *testing.T) {
 	}
 }
 
+func TestShortMessageDoesNotKeepItsFrame(t *testing.T) {
+	c, _ := nodetest.TapConfig("a")
+	var got []byte
+	c.Delegate = nodetest.MsgFunc(func(b []byte) { got = b })
+	m := nodetest.Start(t, c)
+	padded := append(wire.UserHeader{UserMsgLen: 1}.Append(nil), make([]byte, 8<<20)...)
+	r := reader(m, wire.AppendCompressed(nil, padded), 1<<14)
+	r.ReadType()
+	deliver, err := streamsOf(m).TakeUserMessage(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	deliver()
+	r.Release()
+	heap := func() float64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return float64(stats.HeapAlloc)
+	}
+	with := heap()
+	runtime.KeepAlive(got)
+	got = nil
+	if kept := with - heap(); kept > 4<<20 {
+		t.Errorf("a message of one byte has kept %.0f bytes", kept)
+	}
+}
+
 func TestShortStateDoesNotKeepItsFrame(t *testing.T) {
 	const kept = 32 << 10
 	c, _ := nodetest.TapConfig("a")
