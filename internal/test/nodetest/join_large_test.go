@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -204,4 +205,22 @@ func TestPingHidesNoErrorOfTheExchange(t *testing.T) {
 	if got == nil || want == nil || got.Failures[1].Error() != want.Failures[1].Error() {
 		t.Errorf("got %v, want the second error as in %v", got, want)
 	}
+}
+
+func TestLargeJoinCausesNoWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{})
+		defer network.Close()
+		user := &nodetest.BulkUser{State: make([]byte, 300<<10)}
+		start := func(name string) *memberlist.Memberlist {
+			c := user.Config(network, name)
+			c.Label = "blue"
+			return nodetest.Start(t, c)
+		}
+		joined, err := start("joiner").Join([]string{nodetest.Address(start("a")), nodetest.Address(start("b"))})
+		synctest.Wait()
+		if log := user.Log.Text(); joined != 2 || strings.Contains(log, "[WARN]") {
+			t.Errorf("Join = %d, %v, want 2 and no warning:\n%s", joined, err, log)
+		}
+	})
 }
