@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// userDataMax bounds the bytes of messages from streams that wait for the Delegate or are in its
-	// callbacks, and those of user states. A single item may be longer if no other waits.
+	// userDataMax bounds the bytes of messages from streams that wait for the Delegate or are in
+	// its callbacks, and those of user states. A single item may be longer if no other waits.
 	userDataMax = 64 << 20
 
 	// userDataCost is added to the length of each item, because its goroutine
@@ -31,8 +31,8 @@ type userData struct {
 	mu    sync.Mutex // leaf lock
 	queue []*item    // oldest first
 
-	// The program has taken data if a callback of an earlier period returns. Just any callback would
-	// not show that: short items still fit beside those of a blocked callback.
+	// The program has taken data if a callback of an earlier period returns. Just any callback
+	// would not show that: short items still fit beside those of a blocked callback.
 	period    int
 	blockedAt time.Time // when callbacks count as blocked, unless the program takes data; or zero
 }

@@ -77,9 +77,9 @@ type joinResult struct {
 	first, took   time.Duration // until the first state was merged, and until Join returned
 }
 
-// joinSeeds starts a seed for each letter of kinds, and joins them with the state own. The letters stand
-// for: healthy, empty (healthy without a state), silent, frozen, refusing the connection, having
-// another key, and waiting in LocalState.
+// joinSeeds starts a seed for each letter of kinds, and joins them with the state own. The letters
+// stand for: healthy, empty (healthy without a state), silent, frozen, refusing the connection,
+// having another key, and waiting in LocalState.
 func joinSeeds(t *testing.T, kinds string, own, theirs []byte) (r joinResult) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: 250 * time.Microsecond}})
