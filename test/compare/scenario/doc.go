@@ -12,8 +12,8 @@
 //   - False positives: how often a member removed a running one on its own side of any partition.
 //   - Failed calls: errors from sending, leaving, removing a member and changing metadata.
 //   - Lost and late messages of each kind, counted per receiver. A late one took over 5 s, and a
-//     lost one had not come 10 s after the operation.
-//   - The time within which 90 % of the delivered messages of each kind came.
+//     lost one had not come 10 s after the operation. A lost one is late too.
+//   - The time within which 90 % of the messages of each kind came, at most that of the run.
 //   - The bytes of all members, and the bytes and incoming connections of the busiest one.
 //   - The median time of Join, Leave and Serf's RemoveFailedNode, or 0 without such a call.
 //   - The memory that the whole run has allocated, and its live heap and goroutines at the end.
