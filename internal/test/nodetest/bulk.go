@@ -1,7 +1,6 @@
 package nodetest
 
 import (
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -53,13 +52,6 @@ func (u *BulkUser) Config(network *memberlisttest.Network, name string) *memberl
 	c.EnableCompression = false
 	Quiet(c)
 	return c
-}
-
-// Noise returns n bytes that do not compress.
-func Noise(n int) []byte {
-	b := make([]byte, n)
-	rand.NewChaCha8([32]byte{}).Read(b)
-	return b
 }
 
 // SendBurst sends n copies of msg at once with SendReliable, and returns when all calls have.
