@@ -144,3 +144,37 @@ func TestLinkExpectsOneReceiptForEachBatch(t *testing.T) {
 		}
 	}
 }
+
+// A dialer that has its answer writes its message, and reports success.
+func TestAnsweredStreamIsNotEvicted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := silent(t)
+		host := &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}
+		greet := func(g *Guest) bool {
+			near, far := net.Pipe()
+			defer far.Close()
+			go func() {
+				writeHeader(near, hello{Kind: KindStream}, "")
+				io.Copy(io.Discard, near)
+			}()
+			_, ok := g.Greet(far, tls.ConnectionState{})
+			return ok
+		}
+		answered := h.Arrive(host)
+		evicted := h.Arrive(host)
+		time.Sleep(HandshakeTimeout - time.Second)
+		if !greet(answered) {
+			t.Fatal("the handshake has failed")
+		}
+		for range maxWaiting {
+			defer h.Arrive(host).Leave()
+		}
+		if greet(evicted) {
+			t.Error("an evicted connection was answered")
+		}
+		time.Sleep(2 * time.Second)
+		if err := context.Cause(answered.Context); err != nil {
+			t.Errorf("the answered stream has ended with %v, want it open", err)
+		}
+	})
+}

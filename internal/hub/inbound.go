@@ -97,6 +97,15 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 	if hello.Kind == KindPackets {
 		h.inbound.move(g, &h.inbound.admitted)
 		g.timer.Reset(valid + Grace)
+	} else {
+		// After the answer, the dialer writes its message and reports success. So the handshake's
+		// limits must end before that.
+		h.inbound.move(g, nil)
+		g.timer.Reset(HandshakeTimeout)
+	}
+	if err := context.Cause(g.Context); err != nil {
+		g.Fail(err)
+		return 0, false
 	}
 	return hello.Kind, writeHeader(conn, answer{accepted, h.process, seconds(valid)}, "") == nil
 }
