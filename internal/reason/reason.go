@@ -142,7 +142,7 @@ var list = [count]struct{ name, meaning, advice string }{
 		"The stream failed for another reason, which the log names.",
 		"Check the other host, packet loss, and that the port is open for TCP."},
 	TooManyStreams: {"too many streams",
-		"The TCP connection was closed at once, because too many are in progress, in all or from its host.",
+		"The TCP connection was closed at once, because too many wait already, in all or from its host.",
 		"Look for a host that opens streams and does not use them."},
 	Comparison: {"comparison",
 		"In an anti-entropy sync, the other side sent a message that is malformed or out of turn, or asked for more than a whole member list would cost.", probably},

@@ -54,3 +54,41 @@ func TestOnlyAnIncompleteFrameIsClosedAsSlow(t *testing.T) {
 		})
 	}
 }
+
+func TestBorrowedBytesAreRepaid(t *testing.T) {
+	for name, slots := range map[string]int{"with a slot": 1, "after a failed wait": 0} {
+		synctest.Test(t, func(t *testing.T) {
+			p := Slots{Most: slots, PerSource: 1, Bytes: 100}
+			slot := NewSlot(nil, netip.Addr{})
+			for _, step := range []struct{ size, lent int }{{60, 60}, {101, 0}} {
+				p.Take(t.Context(), slot, step.size, func() time.Duration { return time.Second })
+				if got := p.Lent(); got != step.lent {
+					t.Errorf("%s: %d bytes are lent after the request for %d, want %d", name, got, step.size, step.lent)
+				}
+			}
+		})
+	}
+}
+
+func TestOldestStreamOfAHostGoesFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := Slots{Most: 1, PerSource: 1}
+		holder := p.TryTake(nil, netip.Addr{})
+		served := make(chan int, 3)
+		for i := range cap(served) {
+			go func() {
+				slot := NewSlot(nil, netip.Addr{})
+				p.Take(t.Context(), slot, Whole, func() time.Duration { return time.Second })
+				served <- i
+				p.Leave(slot)
+			}()
+			synctest.Wait()
+		}
+		p.Leave(holder)
+		for want := range cap(served) {
+			if got := <-served; got != want {
+				t.Errorf("stream %d was served, want %d", got, want)
+			}
+		}
+	})
+}

@@ -41,7 +41,8 @@ const (
 //	packet.Serve, driver.Run, stream.Serve  loops: from Create to Shutdown
 //	the reloading of keys                   loops: the same, with a KeySource
 //	joining's call.run                      loops: for each argument and address of a Join
-//	stream's serveStream, each swim.Dial    loops, then workers: for each stream
+//	stream's serveStream                    loops: for each stream; each may start a worker
+//	each swim.Dial                          loops, then workers: for each stream
 //	stream's idleConnLoop                   idle-connection loops, then workers: for each connection
 //	stream's openStream                     workers: while the transport dials
 //	inbox's deliverNext                     workers: for each event or burst of events

@@ -62,7 +62,7 @@ func (r *Reporter) Explain(err error) (text, advice string) {
 	case errors.Is(err, reason.ErrNotForUs):
 		return err.Error(), NotForUsAdvice
 	case errors.Is(err, reason.ErrBusy):
-		return err.Error(), "Send fewer large messages at once, or let NotifyMsg and MergeRemoteState return sooner."
+		return err.Error(), "Send fewer messages at once, or look for a slow LocalState."
 	case errors.Is(err, reason.ErrLongTransfer):
 		return err.Error(), "Raise TCPTimeout on all members, or send less."
 	case errors.Is(err, reason.ErrLateAnswer):

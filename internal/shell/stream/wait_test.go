@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -40,7 +42,7 @@ func TestBurstOfLargeMessagesArrives(t *testing.T) {
 		"over a long distance with a key": {messages: 32, speed: 1, key: nodetest.KeyA},
 		"more than is read at a time":     {messages: 160, speed: 1},
 		"for a slow program":              {messages: 100, speed: 100, work: time.Second / 5, key: nodetest.KeyA},
-		"more than all memory":            {messages: 300, speed: 100, work: time.Second},
+		"for a very slow program":         {messages: 240, speed: 100, work: time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -169,16 +171,16 @@ func (f *flooded) wantAnswer(t *testing.T, host string, join []byte, within time
 	}
 }
 
-func TestMessagesWaitAsLongAsTheProgramTakesSome(t *testing.T) {
+func TestNothingWaitsForASlowProgram(t *testing.T) {
 	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
-		const messages = 300
+		const messages = 240
 		const work = time.Second / 2
 		f := newFlooded(t, work)
 		f.send("10.0.0.2", messages, mib)
 		f.wantAnswer(t, "10.0.0.3", packedJoin(4*mib), 0)
 		f.wantAnswer(t, "10.0.0.2", packedJoin(100), 0)
-		f.wantAnswer(t, "10.0.0.2", packedJoin(4*mib), 6*work) // five messages make room for it
+		f.wantAnswer(t, "10.0.0.2", packedJoin(4*mib), 0)
 		time.Sleep(messages * work)
 		synctest.Wait()
 		if got := f.user.Messages.Load(); got != messages {
@@ -201,48 +203,70 @@ func TestLargeMessageAmongSmallerOnesIsNotLost(t *testing.T) {
 	})
 }
 
+func memoryInUse() int {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int(stats.HeapAlloc + stats.StackInuse)
+}
+
 func TestFloodOfABlockedProgramKeepsNobodyOut(t *testing.T) {
 	testkit.Heavy(t)
-	synctest.Test(t, func(t *testing.T) {
-		f := newFlooded(t, time.Hour)
-		streams := streamsOf(f.Memberlist)
-		for _, host := range []string{"10.0.0.2", "10.0.0.3"} {
-			f.send(host, 800, 300<<10)
-		}
-		if n := streams.Waiting(); n != 1024 {
-			t.Errorf("%d streams wait, want the limit of 1024", n)
-		}
-		if n := streams.Borrowed(); n > stream.LargeBytes {
-			t.Errorf("large frames have %d bytes, want at most %d", n, stream.LargeBytes)
-		}
-		f.wantAnswer(t, "10.0.0.2", packedJoin(100), 0)
-		f.wantAnswer(t, "10.0.0.2", plainJoin(mib), 0)
-		f.wantAnswer(t, "10.0.0.4", packedJoin(mib), 0)
-
-		synctest.Wait()
-		if got := f.user.States.Load(); got != 3 {
-			t.Errorf("%d states were merged during the flood, want all 3", got)
-		}
-		time.Sleep(11 * time.Second)
-		f.send("10.0.0.2", 10, mib)
-		if n := streams.Waiting() + streams.Borrowed() + streams.LargeFrames(); n != 0 {
-			t.Errorf("%d streams wait for a blocked program, with %d bytes", streams.Waiting(), streams.Borrowed())
-		}
-		f.wantAnswer(t, "10.0.0.2", packedJoin(mib), 0)
-		log := f.user.Log.Text()
-		for _, limit := range []string{"wait for the Delegate already (limit 67108864)", "(limit 128 MiB and 8 more)"} {
-			if !strings.Contains(log, limit) || strings.Contains(log, "port is open") {
-				t.Errorf("the log must say %q, and not blame the port:\n%s", limit, log)
+	const limit = 80 * mib
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(2 * limit))
+	for size, messages := range map[int]int{1000: 6000, 300 << 10: 400} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFlooded(t, time.Hour)
+			before := memoryInUse()
+			for _, host := range []string{"10.0.0.2", "10.0.0.3"} {
+				f.send(host, messages, size)
 			}
-		}
-	})
+			if used := memoryInUse() - before; used > limit+limit/8 {
+				t.Errorf("messages of %d bytes take %d bytes, want about %d", size, used, limit)
+			}
+			streams := streamsOf(f.Memberlist)
+			if streams.Inbound()+streams.Borrowed()+streams.LargeFrames() != 0 {
+				t.Errorf("%d streams wait for a blocked program, with %d bytes", streams.Inbound(), streams.Borrowed())
+			}
+			for _, join := range [][]byte{packedJoin(100), plainJoin(mib), packedJoin(mib)} {
+				f.wantAnswer(t, "10.0.0.2", join, 0)
+				synctest.Wait()
+			}
+			if got := f.user.States.Load(); got != 3 {
+				t.Errorf("%d states were merged during the flood, want all 3", got)
+			}
+			log := f.user.Log.Text()
+			for _, want := range []string{"NotifyMsg is too slow", "wait for the Delegate already (limit 83886080)"} {
+				if !strings.Contains(log, want) || strings.Contains(log, "port is open") {
+					t.Errorf("the log must say %q, and not blame the port:\n%s", want, log)
+				}
+			}
+		})
+	}
+}
+
+// occupy lets host take all memory for large frames, with messages that arrive until d has passed.
+func (f *flooded) occupy(host string, d time.Duration) {
+	const size = 16*mib - 8<<10
+	piece := make([]byte, 300<<10)
+	for range stream.LargeBytes/size + 2 {
+		conn := f.open(host)
+		conn.Write(wire.UserHeader{UserMsgLen: size}.Append(nil))
+		go func() {
+			defer conn.Close()
+			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second / 2) {
+				conn.Write(piece)
+			}
+		}()
+		synctest.Wait()
+	}
 }
 
 func TestSenderThatGivesUpIsBlamedOnTheLimit(t *testing.T) {
 	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
-		f := newFlooded(t, 2*time.Second)
-		f.send("10.0.0.2", 200, mib)
+		f := newFlooded(t, 0)
+		f.occupy("10.0.0.2", 2*time.Second)
 		conn := f.open("10.0.0.2")
 		conn.SetDeadline(time.Now().Add(time.Second))
 		conn.Write(append(wire.UserHeader{UserMsgLen: mib}.Append(nil), make([]byte, mib)...))
@@ -258,13 +282,15 @@ func TestSenderThatGivesUpIsBlamedOnTheLimit(t *testing.T) {
 func TestPushPullWaitsOnlyForTCPTimeout(t *testing.T) {
 	testkit.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
-		f := newFlooded(t, 2*time.Second)
-		f.send("10.0.0.2", 200, mib)
+		f := newFlooded(t, 0)
+		f.occupy("10.0.0.2", 8*time.Second)
+		f.occupy("10.0.0.2", 16*time.Second)
 		conn := f.open("10.0.0.2")
 		go conn.Write(packedJoin(8 * mib))
 		if answer, _ := io.ReadAll(conn); len(answer) > 0 && wire.Type(answer[0]) == wire.TypePushPull {
 			t.Error("a push/pull that has waited for 16 s was answered")
 		}
+		time.Sleep(time.Second)
 	})
 }
 

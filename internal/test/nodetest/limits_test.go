@@ -249,18 +249,23 @@ func TestSilentStreamsEndAndDoNotBlockOthers(t *testing.T) {
 		c, tap := TapConfig("a")
 		Start(t, c)
 		var silent []net.Conn
-		for range maxStreams {
+		for i := range maxStreams {
 			near, far := net.Pipe()
+			if i%2 == 1 { // one source gets half of the streams
+				far = SourceConn{far, "203.0.113.1"}
+			}
 			tap.Streams <- far
 			silent = append(silent, near)
 		}
 		synctest.Wait()
 		near, far := net.Pipe()
 		tap.Streams <- far
-		if _, err := near.Read(make([]byte, 1)); err != io.EOF {
-			t.Errorf("one too many was served: %v", err)
+		began := time.Now()
+		near.Write(wire.Ping{SeqNo: 1, Node: []byte("a")}.Append(nil))
+		if b, _ := io.ReadAll(near); len(b) == 0 || time.Since(began) != c.TCPTimeout {
+			t.Errorf("one too many got %x after %v, want an ack when the others have ended", b, time.Since(began))
 		}
-		time.Sleep(c.TCPTimeout + time.Second)
+		time.Sleep(time.Second)
 		for _, s := range silent {
 			if _, err := s.Read(make([]byte, 1)); err != io.EOF {
 				t.Fatalf("a silent stream is still open: %v", err)
