@@ -35,15 +35,21 @@ func TestRecipesKeepKeysPrivate(t *testing.T) {
 	}
 }
 
-// CI runs only the README's copy of the short migration.
-func TestMigrationPageHasTheShortFormOfTheReadme(t *testing.T) {
+// unpublished matches the passages that the first publication removes.
+var unpublished = regexp.MustCompile(`(?s)<!-- unpublished -->.*?<!-- end of unpublished -->\n\n`)
+
+func TestFirstPublicationFinishesTheManual(t *testing.T) {
 	goToTop(t)
-	pages := docs(t)
-	m := regexp.MustCompile(`<!-- recipe: short -->(\n\n(?:    .*\n)+\n)`).FindStringSubmatch(pages["README.md"])
-	if m == nil {
-		t.Fatal("README.md has no short form")
-	}
-	if !strings.Contains(pages["docs/migration.md"], m[1]) {
-		t.Errorf("docs/migration.md lacks these commands:%s", m[1])
+	stale := regexp.MustCompile(`(?i)unpublished|published yet|module is (not )?published`)
+	for path, text := range docs(t) {
+		if strings.HasPrefix(path, "docs/contributing/") {
+			continue
+		}
+		text = unpublished.ReplaceAllString(text, "")
+		for line := range strings.Lines(text) {
+			if stale.MatchString(line) || path == "README.md" && strings.Contains(line, "$clone") {
+				t.Errorf("%s would keep this line after the first publication: %s", path, line)
+			}
+		}
 	}
 }
