@@ -149,13 +149,11 @@ func pageOf(section string) string {
 	switch section {
 	case "help", "members", "rtt", "map with a fault", "watch", "info", "view", "event and query":
 		return filepath.Join(manual, "command.md")
-	case "install a key":
-		return filepath.Join(manual, "operations.md")
 	case "explain":
 		return filepath.Join(manual, "troubleshooting.md")
 	case "configuration":
 		return filepath.Join(manual, "agent.md")
-	case "faster", "pause", "slower":
+	case "faster", "pause":
 		return filepath.Join(manual, "tuning.md")
 	}
 	return furtherTranscripts

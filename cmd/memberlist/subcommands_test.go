@@ -329,8 +329,8 @@ func TestTranscriptOfTheConfiguration(t *testing.T) {
 	const line = "agent -config agent.json -tag rack=1 -print-config"
 	out := regexp.MustCompile(`.*default\n|warning: .*\n`).ReplaceAllString(c.check(line, exitOK, "(hidden)"), "") // warnings depend on the host
 	fmt.Fprintf(&c.transcript, "$ cat agent.json\n%s\n$ export MEMBERLIST_JOIN=members.example MEMBERLIST_KEY=$(cat key)\n$ memberlist %s | grep -v default\n%s", file, line, out)
-	c.show("agent -config typo.json", exitUsage, `"retry_join"`)
 	c.section("configuration")
+	c.check("agent -config typo.json", exitUsage, `"retry_join"`)
 
 	c.show("help", exitOK)
 	c.show("version", exitOK)

@@ -14,13 +14,12 @@ func TestTranscriptsOfAdviseAndSimulate(t *testing.T) {
 	if testkit.RaceEnabled {
 		t.Skip("the simulator has one goroutine")
 	}
-	const pause = "simulate -n 50 -silence 2 -pause 5 -pause-for 4s"
 	for section, commands := range map[string][]string{
 		"advise": {"advise -n 1000 -loss 1% -detect 8s"},
 		"faster": {"advise -n 50 -detect 5s -check"},
 		"slower": {"simulate -n 50 -silence 2 -pause 5 -pause-for 10s -suspicion-mult 8"},
 		"kill":   {"simulate -n 200 -loss 5% -kill 10 -seed 7 -for 1m"},
-		"pause":  {pause, pause + " -pause-tolerance 2.9s"},
+		"pause":  {"simulate -n 50 -silence 2 -pause 5 -pause-for 4s -pause-tolerance 2.9s"},
 	} {
 		transcript := "```console\n"
 		for _, command := range commands {
