@@ -63,6 +63,10 @@ const (
 	ShorterCertificate
 	OwnIdentity
 
+	// Packets of this node that are dropped before they are sent.
+
+	Unsent
+
 	count
 )
 
@@ -193,6 +197,10 @@ var list = [count]struct{ name, meaning, advice string }{
 	NoChannel: {"no channel",
 		"The message is for a Channel, and this node has none open, or for a layer that it does not know.",
 		"Nothing, if this node has just restarted or closed its channel."},
+
+	Unsent: {"unsent",
+		"A packet of this node has waited behind a write of a custom transport that blocked and then failed.",
+		"Nothing, if a member has just failed. Otherwise read the log line about the failed write."},
 
 	Version: {"version",
 		"The member has no protocol versions, or contradictory ones, or none in common with this node.",

@@ -10,10 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	metrics "github.com/hashicorp/go-metrics"
+
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
 	"github.com/swimguard/memberlist/internal/shell/life"
+	"github.com/swimguard/memberlist/internal/shell/report"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
 
@@ -152,4 +156,35 @@ func TestPacketsToOneDestinationKeepTheirOrder(t *testing.T) {
 			t.Errorf("packets written: %v", next)
 		}
 	})
+}
+
+func TestPacketsBehindABlockedWriteThatFailsAreDropped(t *testing.T) {
+	for _, test := range []struct {
+		takes         time.Duration
+		err           error
+		tried, unsent int
+	}{
+		{10 * time.Second, io.EOF, 1, 9},
+		{10 * time.Second, nil, 10, 0},
+		{blockedWrite / 2, io.EOF, 10, 0},
+	} {
+		sink := metertest.NewSink(t)
+		synctest.Test(t, func(t *testing.T) {
+			tried := 0
+			s := senderTo(nil)
+			s.report = report.New(report.Settings{}, logs.New(nil, nil, io.Discard), meter.New([]metrics.Label{sink.Label}), s.life)
+			s.transport.Custom = func([]byte, string, string) error {
+				tried++
+				time.Sleep(test.takes)
+				return test.err
+			}
+			for range 10 {
+				s.pushPacket(&outPacket{route: route{to: swim.Endpoint{Host: "x"}}, buf: []byte("x")})
+			}
+			s.Flush(context.Background())
+			if unsent := len(sink.Reasons()); tried != test.tried || unsent != test.unsent || s.outbox.leftBytes != 0 {
+				t.Errorf("%+v: %d packets were tried and %d counted, and %d bytes are left", test, tried, unsent, s.outbox.leftBytes)
+			}
+		})
+	}
 }
