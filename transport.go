@@ -12,6 +12,7 @@ import (
 	"github.com/swimguard/memberlist/internal/shell/stream"
 	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/testprocess"
 )
 
 // Packet is a datagram that a Transport received. It belongs to the library, with
@@ -58,6 +59,8 @@ type Packet struct {
 //     Read or Write is in progress.
 //   - The deadlines of an exchange allow Config.TCPTimeout for each direction. A stream for crash
 //     detection (Config.Wires) stays open, without a deadline.
+//   - A member that has failed is looked for over streams, so its address gets no packets after the
+//     first minute or so.
 //   - Shutdown is called once by the library.
 //
 // What is expected of it:
@@ -185,6 +188,17 @@ func LogConn(conn net.Conn) string {
 		return LogStringAddress("")
 	}
 	return LogAddress(conn.RemoteAddr())
+}
+
+// isForeign reports whether t is not one of this project's transports. It may then block or log on
+// each packet to a silent address. Tests embed the transport of memberlisttest to inject faults, so
+// such a type counts as that transport, and the same holds for TLS and QUIC.
+func isForeign(t Transport) bool {
+	switch t.(type) {
+	case nil, *NetTransport, *MockTransport, attachable:
+		return false
+	}
+	return !testprocess.IsSimulated(t)
 }
 
 // packetTransport adapts t to the form that package packet uses to send packets.

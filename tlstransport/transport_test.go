@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/test/hubtest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
@@ -166,4 +167,12 @@ func TestDialsFromTheAddressOfTheListener(t *testing.T) {
 	if p := <-b.PacketCh(); p.From.String() != from.Addr().String() {
 		t.Errorf("from %v, want %v", p.From, from.Addr())
 	}
+}
+
+func TestTransportIsNotForeign(t *testing.T) {
+	hubtest.Run(t, open, func(c *hubtest.Cluster) {
+		if layer.Of(c.Start("a", c.Authority.Config("a")).Memberlist).HasForeignTransport() {
+			t.Error("the node takes the transport for a foreign one, want it to ping failed members with packets")
+		}
+	})
 }

@@ -66,6 +66,12 @@ func (n *Node) ShareState() { n.pushPull.ShareState() }
 // IsShutDown reports whether Shutdown has been called.
 func (n *Node) IsShutDown() bool { return n.life.Closing() }
 
+// HasForeignTransport reports whether the transport may block or log on each packet to a silent
+// address, because it is not one of this project's.
+func (n *Node) HasForeignTransport() bool {
+	return driver.Get(n.driver, (*core.Core).HasForeignTransport)
+}
+
 // GroupContext returns the context in which a view.Group runs. Shutdown ends it.
 func (n *Node) GroupContext() (context.Context, context.CancelFunc) { return n.life.GroupContext() }
 

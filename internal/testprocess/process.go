@@ -37,6 +37,12 @@ func RunsOn(transport any, node Node) {
 	}
 }
 
+// IsSimulated reports whether transport embeds a Process.
+func IsSimulated(transport any) bool {
+	_, ok := transport.(interface{ process() *Process })
+	return ok
+}
+
 // ShutDown shuts down the nodes of p, the newest first, so a Serf stops before its Memberlist.
 func ShutDown(p *Process) {
 	p.mu.Lock()

@@ -49,7 +49,9 @@ func (s *Streams) dialPing(d swim.Dial) error {
 // dialForAck opens a stream, sends a ping or the request for a crash-detection connection, and
 // waits for the ack. It returns the open stream and the ack's Got field.
 func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err error) {
-	if s.settings.NoPings(d.To.Name) {
+	if d.Search {
+		d.Deadline = time.Now().Add(s.settings.Timeout())
+	} else if s.settings.NoPings(d.To.Name) {
 		return nil, nil, errNoStreamPing
 	}
 	timeout := time.Until(d.Deadline)
@@ -71,6 +73,9 @@ func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err
 	ping := wire.Ping{
 		SeqNo: d.Seq, Node: wire.Bytes(d.To.Name),
 		SourceAddr: self.Addr, SourcePort: self.Port, SourceNode: wire.Bytes(self.Name),
+	}
+	if d.Unnamed {
+		ping.Node = nil
 	}
 	if d.Kind == swim.DialIdleConn {
 		ping.Want = s.openerOf(conn, conn.LocalAddr()).Request()
