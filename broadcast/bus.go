@@ -95,10 +95,12 @@ func Create(conf *memberlist.Config, o Options) (*Bus, error) {
 		return nil, err
 	}
 	name := list.LocalNode().Name
+	isForeign := layer.Of(list).HasForeignTransport()
 	b.mu.Lock()
 	b.list = list
 	b.core.own.name = name
 	b.core.room = roomFor(conf)
+	b.core.foreignTransport = isForeign
 	b.mu.Unlock()
 	_, events := list.Subscribe(context.Background())
 	layer.Of(list).Meter.HasBus.Store(true)

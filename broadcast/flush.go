@@ -40,7 +40,8 @@ func (b *Bus) Flush(ctx context.Context) error {
 	// Ignore a timeout, because the messages may have arrived anyway. Members that run this
 	// package's first release send no confirmations to a node that has left.
 	_ = b.await(ctx, func() bool {
-		mayBeConfirmed := hasMembers || b.core.expectsClaim()
+		mayBeClaimed := b.core.expectsClaim() && !b.core.offersHaveEnded(time.Now())
+		mayBeConfirmed := hasMembers || mayBeClaimed
 		return !mayBeConfirmed || !b.core.unconfirmed.hasUpTo(last)
 	})
 	return nil

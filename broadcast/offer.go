@@ -29,7 +29,7 @@ import (
 //
 // Offers cost up to 36 small packets a second, and each gets three answers. After 20 s without an
 // answer, the rate falls to about two a second. Offers fail if a round trip takes over 2 s, or if
-// names have over 500 bytes.
+// names have over 500 bytes. On a foreign transport, they end after 20 s without an answer.
 //
 // A node that still has members makes offers only if resend cannot keep up.
 //
@@ -52,6 +52,7 @@ type offers struct {
 	claimant  string            // the member that answered last
 	unclaimed int               // unanswered rounds; reset by a Send after an idle minute
 	sent      time.Time         // time of the last round
+	contact   time.Time         // when this node lost its last member, or last got a claim
 }
 
 type offer struct {
@@ -117,6 +118,7 @@ func (o *offers) claim(now time.Time, token uint64) *memberlist.Node {
 	to := o.open[i].to
 	o.open = slices.Delete(o.open, i, i+1)
 	o.claimant, o.unclaimed = to.Name, 0
+	o.contact = now
 	return to
 }
 
@@ -125,7 +127,13 @@ func (o *offers) claim(now time.Time, token uint64) *memberlist.Node {
 // too.
 func (c *core) hasOffer(now time.Time) bool {
 	hasLostAll := len(c.peers) == 0 && len(c.lost.nodes) > 0
-	return hasLostAll && now.Sub(c.own.lastSent) < keepTime
+	return hasLostAll && now.Sub(c.own.lastSent) < keepTime && !c.offersHaveEnded(now)
+}
+
+// offersHaveEnded reports whether the lost members have been silent for too long to send them
+// further packets on a foreign transport.
+func (c *core) offersHaveEnded(now time.Time) bool {
+	return c.foreignTransport && now.Sub(c.offers.contact) >= repairTime
 }
 
 // expectsClaim reports whether Flush should wait for an answer from a member that was declared

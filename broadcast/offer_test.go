@@ -2,6 +2,7 @@ package broadcast
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -170,6 +171,38 @@ func TestFlushWaitsOnlyOnceForSilentLostMembers(t *testing.T) {
 		}
 		if took := time.Since(began); took > confirmTime {
 			c.t.Errorf("the calls of Flush took %v", took)
+		}
+	})
+}
+
+// foreign counts the packets that it is given.
+type foreign struct {
+	memberlist.Transport
+	packets *atomic.Int32
+}
+
+func (f foreign) WriteTo(b []byte, addr string) (time.Time, error) {
+	f.packets.Add(1)
+	return f.Transport.WriteTo(b, addr)
+}
+
+func TestOffersEndOnAForeignTransport(t *testing.T) {
+	inCluster(t, 1, func(c *cluster) {
+		var packets atomic.Int32
+		m := c.join(c.create("m1", func(conf *memberlist.Config) { conf.Transport = foreign{conf.Transport, &packets} }))
+		time.Sleep(5 * time.Second)
+		c.lose("m0", 1, 1)
+		c.traffic(2*time.Minute, m)
+		c.expectAlone(m)
+		packets.Store(0)
+		c.traffic(time.Minute, m)
+		if n := packets.Load(); n > 0 {
+			t.Errorf("%d packets went to the lost member after two minutes, want none", n)
+		}
+		began := time.Now()
+		m.Flush(c.t.Context())
+		if took := time.Since(began); took > 0 {
+			t.Errorf("Flush has waited %v for the answer to an offer, want no wait", took)
 		}
 	})
 }
