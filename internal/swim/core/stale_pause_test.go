@@ -97,3 +97,18 @@ func TestOutageLeavesNoBacklog(t *testing.T) {
 		}
 	}
 }
+
+// A joining node of hashicorp/memberlist sends its record only once, until its next push/pull.
+func TestWokenSeedListsOnlyTheJoiningNode(t *testing.T) {
+	for entries, want := range map[int]bool{1: true, 2: false} {
+		s, now := crowdedCore(0, nil)
+		s.observeReception(now)
+		now = now.Add(time.Minute)
+		a := testkit.Alive("new", 1, 201)
+		origin, _ := s.BeginMerge(netip.Addr{}, false, nil, entries)
+		s.Merge(now, origin.Joining(), []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: a.Incarnation, Vsn: a.Vsn}})
+		if got := s.table.Named("new") != nil; got != want {
+			t.Errorf("a member from a join with %d entries is listed: %v, want %v", entries, got, want)
+		}
+	}
+}
