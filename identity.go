@@ -27,8 +27,9 @@ import (
 
 // Identity is a member's own key, and its rules for the keys of other members. A member signs its
 // address, its metadata and its leave message. Members with an Identity let no other node change
-// these, even if that node has the cluster's key. Members without one, and those of
-// hashicorp/memberlist, can stay in the cluster until Require is set.
+// these, even if that node has the cluster's key. Until Require is set, members without one and
+// those of hashicorp/memberlist can stay in the cluster, and an unsigned leave message removes a
+// member that does not answer pings in time.
 //
 // Without Authorities, a node trusts the first key that it sees for a name, until that member has
 // failed or left. That protects living members, but any holder of the cluster's key can take a free
