@@ -87,7 +87,7 @@ var (
 
 	// ErrMessageTooLarge is returned when a message can never be delivered, because
 	// it is larger than a UDP packet can be, or than receivers accept over TCP.
-	// Nothing was sent.
+	// Nothing was sent. The error of a Join matches it if a shared state is too large.
 	ErrMessageTooLarge = reason.ErrMessageTooLarge
 
 	// ErrMalformed is matched by errors about received bytes that the protocol does

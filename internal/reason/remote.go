@@ -49,6 +49,9 @@ var remoteReasons = []struct {
 	{io.ErrUnexpectedEOF.Error(), ErrMalformed},
 	{"decompress", ErrMalformed},
 	{"larger than limit", ErrMalformed},
+	{ErrStateTooLarge.Error(), ErrMalformed},
+	{ErrStateTooLarge.Error(), ErrStateTooLarge},
+	{ErrMessageTooLarge.Error(), ErrMessageTooLarge},
 }
 
 // These errors match a RemoteError that reports incompatible versions. ErrRemoteVersion matches all

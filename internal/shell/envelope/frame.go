@@ -57,6 +57,8 @@ type Message struct {
 	Pieces iter.Seq[[]byte] // a piece is valid until the next; may be iterated again
 	Plain  bool             // the message is not worth compressing
 	Join   bool             // the message is the member list of a join
+
+	UserState int // bytes of user state in the message
 }
 
 // Whole returns a message of one piece.

@@ -38,7 +38,7 @@ func (s *tableState) message() envelope.Message {
 	for i := range s.records {
 		s.size += s.state(i, new(swim.Versions)).Len()
 	}
-	return envelope.Message{Size: s.size, Pieces: s.pieces, Join: s.join}
+	return envelope.Message{Size: s.size, Pieces: s.pieces, Join: s.join, UserState: len(s.user)}
 }
 
 // state returns record i as it is sent. The result may point into room.
@@ -149,8 +149,11 @@ func ReadState(c *stream.Conn) (_ *Remote, err error) {
 	if h.Nodes < 0 || h.Nodes > wire.MaxNodeStates {
 		return nil, fmt.Errorf("%w: %d node states, at most %d", reason.ErrMalformed, h.Nodes, wire.MaxNodeStates)
 	}
-	if h.UserStateLen < 0 || h.UserStateLen > wire.MaxUserState {
-		return nil, fmt.Errorf("%w: user state of %d bytes, at most %d", reason.ErrMalformed, h.UserStateLen, wire.MaxUserState)
+	if h.UserStateLen > wire.MaxUserState {
+		return nil, reason.StateTooLarge(h.UserStateLen)
+	}
+	if h.UserStateLen < 0 {
+		return nil, fmt.Errorf("%w: user state of %d bytes", reason.ErrMalformed, h.UserStateLen)
 	}
 	s := &Remote{Join: h.Join, bare: h.Bare, cluster: bytes.Clone(h.Cluster)}
 	if len(h.Sync) > 0 {

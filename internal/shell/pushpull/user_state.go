@@ -5,6 +5,7 @@ import "github.com/swimguard/memberlist/internal/swim/core"
 // localState returns the user state of this node.
 func (e *Exchanger) localState(join bool) []byte {
 	state := e.program.LocalState(join)
+	e.reportStateSize(len(state))
 	e.observeUserState(state)
 	return state
 }
