@@ -58,7 +58,7 @@ var (
 			"which takes one push/pull interval on average. Members of `hashicorp/memberlist` do not tell it.",
 		"Open the port for TCP, in both directions. With TLS, first check this node's certificate and authorities: the log says why handshakes fail.")
 	SyncFailed = define("sync-failed",
-		"Push/pulls with different members fail in a row, so the member list and the shared state can go stale. It shows after about two minutes, or at once if the shared state is too large.",
+		"Push/pulls with different members fail in a row, so the member list and the shared state can go stale. It shows after about two minutes, or sooner if the shared state is too large.",
 		"Fix the cause that the error names. For timeouts, check firewalls, the MTU and TCPTimeout.")
 	Socket = define("socket-error",
 		"The node cannot open or accept connections, or read packets. An agent without free file descriptors cannot answer `memberlist info`, so read its log.",

@@ -64,7 +64,7 @@ func (r *Reporter) Explain(err error) (text, advice string) {
 	case errors.Is(err, reason.ErrBusy):
 		return err.Error(), "Send fewer messages at once, or look for a slow LocalState."
 	case errors.Is(err, reason.ErrStateTooLarge):
-		return err.Error(), "Let LocalState return less."
+		return err.Error(), "Let LocalState return less on all members."
 	case errors.Is(err, reason.ErrLongTransfer):
 		return err.Error(), "Raise TCPTimeout on all members, or send less."
 	case errors.Is(err, reason.ErrLateAnswer):
