@@ -59,8 +59,8 @@ type Packet struct {
 //     Read or Write is in progress.
 //   - The deadlines of an exchange allow Config.TCPTimeout for each direction. A stream for crash
 //     detection (Config.Wires) stays open, without a deadline.
-//   - A member that has failed is looked for over streams, so its address gets no packets after the
-//     first minute or so.
+//   - A member that has failed is looked for over streams after Config.GossipToTheDeadTime, so its
+//     address then gets no more packets.
 //   - Shutdown is called once by the library.
 //
 // What is expected of it:

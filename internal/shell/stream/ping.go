@@ -74,9 +74,6 @@ func (s *Streams) dialForAck(d swim.Dial, mark int) (_ net.Conn, got []byte, err
 		SeqNo: d.Seq, Node: wire.Bytes(d.To.Name),
 		SourceAddr: self.Addr, SourcePort: self.Port, SourceNode: wire.Bytes(self.Name),
 	}
-	if d.Unnamed {
-		ping.Node = nil
-	}
 	if d.Kind == swim.DialIdleConn {
 		ping.Want = s.openerOf(conn, conn.LocalAddr()).Request()
 	}

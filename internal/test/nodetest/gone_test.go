@@ -2,6 +2,7 @@ package nodetest
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -180,9 +181,14 @@ func TestSuccessorLogsNoWarning(t *testing.T) {
 			Join(s.T, successor, seed)
 			time.Sleep(110 * time.Second)
 			before := log.Text()
+			address := &net.UDPAddr{IP: successor.LocalNode().Addr, Port: 7946}
 			time.Sleep(20 * time.Minute)
 			if later := strings.TrimPrefix(log.Text(), before); strings.Contains(later, "[WARN]") {
 				s.Errorf("in the same cluster: %v; the successor has logged warnings:\n%s", sameCluster, later)
+			}
+			seed.Ping("misadvertised", address)
+			if !strings.Contains(log.Text(), "[WARN] memberlist: Got ping for unexpected node 'misadvertised'") {
+				s.Errorf("the successor has not warned of its own member's ping for another node:\n%s", log.Text())
 			}
 			want := map[bool]int{true: 3, false: 2}[sameCluster]
 			if got := s.members[0].NumMembers(); got != want {
