@@ -7,7 +7,7 @@ import (
 
 // H50: one host cannot use up maxStreams.
 func TestStreamsOfOneSourceAreBounded(t *testing.T) {
-	var s sourceLimit
+	var s streamCount
 	at := func(ip string) net.Conn { return &addrConn{addr: &net.TCPAddr{IP: net.ParseIP(ip), Port: 1}} }
 	for range maxStreamsPerSource {
 		if !s.enter(sourceOf(at("192.0.2.1"))) {
@@ -34,8 +34,8 @@ func TestStreamsOfOneSourceAreBounded(t *testing.T) {
 		s.leave(sourceOf(at("192.0.2.1")))
 	}
 	s.leave(sourceOf(at("192.0.2.2")))
-	if len(s.count) != 0 {
-		t.Errorf("%d sources are remembered", len(s.count))
+	if len(s.bySource) != 0 {
+		t.Errorf("%d sources are remembered", len(s.bySource))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -89,4 +90,20 @@ func TestQueuedPushPullWaitsOnlyForTCPTimeout(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMessagesThatWaitForMemoryKeepNoPingOut(t *testing.T) {
+	testkit.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFlooded(t, 0)
+		for range 2 { // the second round needs the places of the first
+			f.occupy("10.0.0.2", 5*time.Second)
+			f.send("10.0.0.2", 520, 300<<10)
+			f.wantAnswer(t, "10.0.0.2", packedJoin(100), 0)
+			time.Sleep(6 * time.Second)
+			if got := f.user.Messages.Swap(0); got != 520 {
+				t.Errorf("%d of 520 messages have arrived. The log:\n%s", got, f.user.Log.Text())
+			}
+		}
+	})
 }
