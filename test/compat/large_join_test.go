@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -99,6 +100,28 @@ func TestJoinReachesManySeedsOfTheOriginalWithLargeStates(t *testing.T) {
 		defer m.Shutdown()
 		if n, err := m.Join(seeds); n != len(seeds) {
 			t.Errorf("Join has reached %d seeds, want %d: %v", n, len(seeds), err)
+		}
+	})
+}
+
+func TestJoinOfTheOriginalNamesAStateThatIsTooLarge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memberlisttest.New(memberlisttest.Options{})
+		t.Cleanup(network.Close)
+		seed := startOriginal(t, network, "seed", nil)
+		c := our.DefaultLANConfig()
+		c.Name = "joiner"
+		c.Transport = network.Transport(c.Name)
+		c.Delegate = stateOnly{state: make([]byte, 21e6)}
+		c.LogOutput = io.Discard
+		m, err := our.Create(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer m.Shutdown()
+		const want = "the shared state has 21000000 bytes, at most 20971520"
+		if _, err := m.Join([]string{seed.LocalNode().Address()}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Join has returned %v, want %q", err, want)
 		}
 	})
 }
