@@ -199,8 +199,8 @@ var list = [count]struct{ name, meaning, advice string }{
 		"Nothing, if this node has just restarted or closed its channel."},
 
 	Unsent: {"unsent",
-		"A packet of this node has waited behind a write of a custom transport that blocked and then failed.",
-		"Nothing, if a member has just failed. Otherwise read the log line about the failed write."},
+		"An outbound packet has waited behind a write that blocked and failed.",
+		"Nothing, if a member has just failed."},
 
 	Version: {"version",
 		"The member has no protocol versions, or contradictory ones, or none in common with this node.",
