@@ -106,7 +106,7 @@ func TestWokenSeedListsOnlyTheJoiningNode(t *testing.T) {
 		now = now.Add(time.Minute)
 		a := testkit.Alive("new", 1, 201)
 		origin, _ := s.BeginMerge(netip.Addr{}, false, nil, entries)
-		s.Merge(now, origin.Joining(), []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: a.Incarnation, Vsn: a.Vsn}})
+		s.Merge(now, origin.ForeignJoin(), []wire.NodeState{{Name: a.Node, Addr: a.Addr, Port: a.Port, Incarnation: a.Incarnation, Vsn: a.Vsn}})
 		if got := s.table.Named("new") != nil; got != want {
 			t.Errorf("a member from a join with %d entries is listed: %v, want %v", entries, got, want)
 		}
