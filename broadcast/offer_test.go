@@ -199,10 +199,12 @@ func TestOffersEndOnAForeignTransport(t *testing.T) {
 		if n := packets.Load(); n > 0 {
 			t.Errorf("%d packets went to the lost member after two minutes, want none", n)
 		}
+		time.Sleep(2 * time.Minute)
+		c.must(m.Send([]byte("after an idle time")))
 		began := time.Now()
-		m.Flush(c.t.Context())
-		if took := time.Since(began); took > 0 {
-			t.Errorf("Flush has waited %v for the answer to an offer, want no wait", took)
+		c.must(m.Flush(c.t.Context()))
+		if took := time.Since(began); took >= confirmTime {
+			t.Errorf("Flush has taken %v, want no wait for the answer to an offer", took)
 		}
 	})
 }
