@@ -65,6 +65,27 @@ func (q queueing) WriteToAddress(b []byte, to memberlist.Address) (time.Time, er
 // wrapping only wraps one of this project's transports.
 type wrapping struct{ memberlist.NodeAwareTransport }
 
+// naming advertises the address of n0 for all members, and routes by name.
+type naming struct{ memberlist.NodeAwareTransport }
+
+func (naming) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+	return net.IP{10, 1, 0, 1}, 7946, nil
+}
+
+func (naming) route(to memberlist.Address) memberlist.Address {
+	host := 0
+	fmt.Sscanf(to.Name, "n%d", &host)
+	return memberlist.Address{Addr: fmt.Sprintf("10.1.0.%d:7946", 1+host), Name: to.Name}
+}
+
+func (n naming) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	return n.NodeAwareTransport.DialAddressTimeout(n.route(to), timeout)
+}
+
+func (n naming) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
+	return n.NodeAwareTransport.WriteToAddress(b, n.route(to))
+}
+
 // site has the nodes of a test, all on one kind of transport.
 type site struct {
 	*testing.T
@@ -77,27 +98,31 @@ type site struct {
 // onSites runs f for each kind of transport, with a cluster of the members n0, n1 and so on.
 func onSites(t *testing.T, size int, f func(*site)) {
 	for _, kind := range []string{"own", "wrapping", "locking", "queueing"} {
-		t.Run(fmt.Sprint(kind, size), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := &site{T: t, kind: kind, network: memberlisttest.New(memberlisttest.Options{})}
-				t.Cleanup(func() {
-					s.network.Close()
-					time.Sleep(time.Minute) // for the dials of the transports
-				})
-				for i := range size {
-					m, _ := s.start(fmt.Sprint("n", i), i)
-					s.members = append(s.members, m)
-					if i > 0 {
-						Join(t, m, s.members[0])
-						// Without a seed, only the search for failed members can heal.
-						m.Forget(Address(s.members[0]))
-					}
-				}
-				time.Sleep(time.Minute)
-				f(s)
-			})
-		})
+		onSite(t, kind, size, f)
 	}
+}
+
+func onSite(t *testing.T, kind string, size int, f func(*site)) {
+	t.Run(fmt.Sprint(kind, size), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &site{T: t, kind: kind, network: memberlisttest.New(memberlisttest.Options{})}
+			t.Cleanup(func() {
+				s.network.Close()
+				time.Sleep(time.Minute) // for the dials of the transports
+			})
+			for i := range size {
+				m, _ := s.start(fmt.Sprint("n", i), i)
+				s.members = append(s.members, m)
+				if i > 0 {
+					Join(t, m, s.members[0])
+					// Without a seed, only the search for failed members can heal.
+					m.Forget(Address(s.members[0]))
+				}
+			}
+			time.Sleep(time.Minute)
+			f(s)
+		})
+	})
 }
 
 func (s *site) start(name string, host int) (*memberlist.Memberlist, *LogLines) {
@@ -119,6 +144,8 @@ func (s *site) start(name string, host int) (*memberlist.Memberlist, *LogLines) 
 	case "queueing":
 		c.Transport = queueing{dialing{own, s}}
 		c.DisableTcpPings = true
+	case "naming":
+		c.Transport = naming{own}
 	}
 	m := Start(s.T, c)
 	if got := layer.Of(m).HasForeignTransport(); got != (s.kind != "own") {
@@ -214,4 +241,21 @@ func TestPartitionsHealOnForeignTransports(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestPartitionHealsIfAllMembersAdvertiseOneAddress(t *testing.T) {
+	onSite(t, "naming", 4, func(s *site) {
+		s.network.Partition([]string{"n0", "n1"})
+		time.Sleep(40 * time.Second)
+		if got := s.members[0].NumMembers(); got != 2 {
+			s.Fatalf("during the partition n0 has %d members, want 2", got)
+		}
+		s.network.Heal()
+		time.Sleep(time.Minute)
+		for i, m := range s.members {
+			if got := m.NumMembers(); got != 4 {
+				s.Errorf("a minute after the partition, n%d has %d members, want 4", i, got)
+			}
+		}
+	})
 }
