@@ -65,6 +65,24 @@ func (q queueing) WriteToAddress(b []byte, to memberlist.Address) (time.Time, er
 // wrapping only wraps one of this project's transports.
 type wrapping struct{ memberlist.NodeAwareTransport }
 
+// sharing holds one lock for its dials and its packets.
+type sharing struct {
+	memberlist.NodeAwareTransport
+	lock chan struct{}
+}
+
+func (s sharing) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	s.lock <- struct{}{}
+	defer func() { <-s.lock }()
+	return s.NodeAwareTransport.DialAddressTimeout(to, timeout)
+}
+
+func (s sharing) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
+	s.lock <- struct{}{}
+	defer func() { <-s.lock }()
+	return s.NodeAwareTransport.WriteToAddress(b, to)
+}
+
 // naming advertises the address of n0 for all members, and routes by name.
 type naming struct{ memberlist.NodeAwareTransport }
 
@@ -144,6 +162,8 @@ func (s *site) start(name string, host int) (*memberlist.Memberlist, *LogLines) 
 	case "queueing":
 		c.Transport = queueing{dialing{own, s}}
 		c.DisableTcpPings = true
+	case "sharing":
+		c.Transport = sharing{own, make(chan struct{}, 1)}
 	case "naming":
 		c.Transport = naming{own}
 	}
@@ -256,6 +276,24 @@ func TestPartitionHealsIfAllMembersAdvertiseOneAddress(t *testing.T) {
 			if got := m.NumMembers(); got != 4 {
 				s.Errorf("a minute after the partition, n%d has %d members, want 4", i, got)
 			}
+		}
+	})
+}
+
+func TestSearchesOfALoneNodeDoNotPileUpBehindALock(t *testing.T) {
+	onSite(t, "sharing", 3, func(s *site) {
+		s.lose(1)
+		s.lose(2)
+		time.Sleep(3 * time.Minute)
+		joiner, _ := s.start("n3", 3)
+		Join(s.T, joiner, s.members[0])
+		began := time.Now()
+		if err := s.members[0].SendReliable(joiner.LocalNode(), []byte("hello")); err != nil {
+			s.Fatal(err)
+		}
+		// One search in place of a probe, and a regular one, may be ahead of the message.
+		if took, most := time.Since(began), 2*ConfigOf(joiner).TCPTimeout; took > most {
+			s.Errorf("SendReliable has taken %v, want at most %v", took, most)
 		}
 	})
 }
