@@ -208,3 +208,20 @@ func TestOffersEndOnAForeignTransport(t *testing.T) {
 		}
 	})
 }
+
+func TestRareMessagesOfALoneNodeArriveOnAForeignTransport(t *testing.T) {
+	inCluster(t, 1, func(c *cluster) {
+		m := c.join(c.create("m1", func(conf *memberlist.Config) { conf.Transport = foreign{conf.Transport, new(atomic.Int32)} }))
+		time.Sleep(5 * time.Second)
+		c.lose("m0", 1, 1)
+		time.Sleep(3 * time.Minute)
+		c.onlyUDP(0.5)
+		var sent []string
+		for range 5 {
+			sent = append(sent, c.traffic(20*time.Millisecond, m)...)
+			time.Sleep(30 * time.Second)
+		}
+		c.expectAlone(m)
+		c.expectAll(sent, c.members[0])
+	})
+}
