@@ -80,3 +80,28 @@ func TestLargeBacklogNamesItsCallback(t *testing.T) {
 		}
 	})
 }
+
+func TestFullBacklogOfOneCallbackLeavesRoomForTheOther(t *testing.T) {
+	setMemoryLimit(t, 128*mib)
+	synctest.Test(t, func(t *testing.T) {
+		for _, blocked := range []string{"NotifyMsg", "MergeRemoteState"} {
+			b := inboxWithLog(new(strings.Builder))
+			full, other := &b.userData, &b.userStates
+			if blocked == "MergeRemoteState" {
+				full, other = other, full
+			}
+			for range 100 {
+				b.keepForUser(full, blocked, mib, func() {})
+			}
+			kept := 0
+			for range 100 {
+				if b.keepForUser(other, "", mib-itemCost, func() {}) != nil {
+					kept++
+				}
+			}
+			if kept != 16 {
+				t.Errorf("while %s blocks, %d MiB wait for the other callback, want 16", blocked, kept)
+			}
+		}
+	})
+}
