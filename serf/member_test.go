@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/swim"
+	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
 
@@ -305,5 +308,20 @@ func TestRemoveFailedNodeAndLeaveEndInTimeOnAWAN(t *testing.T) {
 		if took := time.Since(began) - nodes[1].conf.LeavePropagateDelay; took >= nodes[1].conf.BroadcastTimeout {
 			t.Errorf("Leave has waited %v for its messages", took)
 		}
+	})
+}
+
+func TestLeaveEventComesBeforeTheJoinAtItsAddress(t *testing.T) {
+	run(t, func(c cluster) {
+		n := c.start("n0")
+		old := wire.Alive{Incarnation: 1, Node: []byte("old"), Addr: []byte{10, 0, 0, 9}, Port: 7946, Vsn: []byte{1, 5, 2, 2, 5, 5}}
+		successor := old
+		successor.Node = []byte("new")
+		leave := wire.Dead{Incarnation: 1, Node: old.Node, From: old.Node}
+		nodetest.Feed(n.Memberlist(), nodetest.Alive(old))
+		pass(time.Second)
+		nodetest.Feed(n.Memberlist(), &swim.Message{Type: wire.TypeDead, Dead: leave}, nodetest.Alive(successor))
+		pass(2 * time.Second)
+		c.equal("the events", n.told("member-"), "[member-join n0 member-join old member-leave old member-join new]")
 	})
 }
