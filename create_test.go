@@ -151,3 +151,30 @@ func TestPauseToleranceThatCutsRestartToleranceIsLogged(t *testing.T) {
 		}
 	}
 }
+
+func TestCreateWarnsOfAForgottenAdvertisePort(t *testing.T) {
+	for _, test := range []struct {
+		advertise string
+		setsPort  bool
+		want      bool
+	}{
+		{advertise: "127.0.0.1", want: true},
+		{advertise: "127.0.0.1", setsPort: true},
+		{advertise: ""},
+		{advertise: "192.0.2.1"}, // behind NAT
+	} {
+		c := nodetest.Loopback("a")
+		lines := nodetest.RecordLog(c)
+		c.BindPort = testkit.FreePort(t)
+		c.AdvertiseAddr = test.advertise
+		if test.setsPort {
+			c.AdvertisePort = c.BindPort
+		}
+		nodetest.Start(t, c)
+		_, warnings, _ := strings.Cut(lines.Text(), "[WARN]")
+		first, _, _ := strings.Cut(warnings, "\n")
+		if got := strings.Contains(first, "AdvertisePort"); got != test.want {
+			t.Errorf("%+v: the first warning names AdvertisePort: %v, want %v\n%s", test, got, test.want, lines.Text())
+		}
+	}
+}
