@@ -2,13 +2,17 @@ package stream_test
 
 import (
 	"io"
+	"math/rand/v2"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/shell/stream"
 	"github.com/swimguard/memberlist/internal/sockets"
+	"github.com/swimguard/memberlist/internal/streamlimit"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -104,6 +108,41 @@ func TestMessagesThatWaitForMemoryKeepNoPingOut(t *testing.T) {
 			if got := f.user.Messages.Swap(0); got != 520 {
 				t.Errorf("%d of 520 messages have arrived. The log:\n%s", got, f.user.Log.Text())
 			}
+		}
+	})
+}
+
+// A compressed message waits for memory twice: to be read, and to be decompressed.
+func TestStreamThatWaitsTwicePassesItsTurnOnOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFlooded(t, 0)
+		streams := streamsOf(f.Memberlist)
+		pool := streams.NewConn(nil, false).Slots()
+		for range pool.Most {
+			pool.TryTake(nil, netip.Addr{})
+		}
+		var loans []*streamlimit.Slot
+		for _, size := range []int{mib, stream.LargeBytes - mib} {
+			loan := streamlimit.NewSlot(nil, netip.Addr{})
+			pool.Take(t.Context(), loan, size, nil)
+			loans = append(loans, loan)
+		}
+		streams.HoldTurn() // so that a turn that ends twice shows in the count, and causes no panic
+
+		msg := make([]byte, mib)
+		rand.NewChaCha8([32]byte{}).Read(msg[:300<<10]) // still a large frame when compressed
+		frame := append(wire.UserHeader{UserMsgLen: len(msg)}.Append(nil), msg...)
+		go f.open("10.0.0.2").Write(wire.AppendCompressed(nil, frame))
+		for i, loan := range loans {
+			synctest.Wait()
+			if served, got := streams.Inbound(), f.user.Messages.Load(); served != 1 || got != 0 {
+				t.Errorf("wait %d: %d streams have a turn and %d messages have arrived, want 1 (the held turn) and 0", i+1, served, got)
+			}
+			pool.Leave(loan)
+		}
+		synctest.Wait()
+		if served, got := streams.Inbound(), f.user.Messages.Load(); served != 1 || got != 1 {
+			t.Errorf("at the end: %d streams have a turn and %d messages have arrived, want 1 and 1", served, got)
 		}
 	})
 }
