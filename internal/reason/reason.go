@@ -199,7 +199,7 @@ var list = [count]struct{ name, meaning, advice string }{
 		"Nothing, if this node has just restarted or closed its channel."},
 
 	Unsent: {"unsent",
-		"An outbound packet has waited behind a write that blocked and failed.",
+		"An outbound packet has waited behind a write or a dial that blocked and failed.",
 		"Nothing, if a member has just failed."},
 
 	Version: {"version",

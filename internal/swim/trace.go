@@ -111,6 +111,8 @@ const (
 	TraceRepair
 	// The program has assigned N bytes of metadata to the local Node, more than members accept.
 	TraceMetaTooLarge
+	// A packet to a silent member was dropped.
+	TraceUnsent
 )
 
 // Violation is an invariant of the core that does not hold.

@@ -119,6 +119,8 @@ func (r *Reporter) Trace(e *swim.TraceEvent, began time.Time, t Table) {
 		r.Meter.Report(meter.MsgDead, 1)
 	case swim.TraceGossip:
 		r.Meter.ReportTime(meter.Gossip, time.Since(began))
+	case swim.TraceUnsent:
+		r.Meter.ReportDropped(reason.Unsent)
 	case swim.TraceDropped:
 		r.Meter.ReportDropped(e.Reason)
 		r.Log.Write(logs.BadMessage, e.Reason.Meaning())
