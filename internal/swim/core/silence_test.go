@@ -62,9 +62,10 @@ func (h *holder) want(what string, want fate) {
 	}
 }
 
+// send emits that many gossip packets to b.
 func (h *holder) send(packets int) {
 	for range packets {
-		h.sendTo(h.b, h.appendSelf(h.fx.Buf))
+		h.sendTo(h.b, h.appendSelf(h.fx.Buf)).Gossip = true
 	}
 }
 
@@ -123,6 +124,15 @@ func TestPacketsShareADialAndItsResult(t *testing.T) {
 	h.now = h.now.Add(time.Second)
 	h.send(1)
 	h.want("8 s after a timeout", fate{dials: 1})
+}
+
+func TestPingGetsANewDialAfterATimeout(t *testing.T) {
+	h := newHolder(t, nil)
+	h.relayToB()
+	h.want("the first ping", fate{dials: 1})
+	h.dialEnds(2*time.Second, false)
+	h.relayToB()
+	h.want("the timeout and the second ping", fate{dropped: 1, dials: 1})
 }
 
 func TestOneDialHoldsOnePacketOfOnlyBroadcasts(t *testing.T) {
@@ -266,7 +276,7 @@ func TestSlowSuccessIsRememberedLongerButNoResultOverAMinute(t *testing.T) {
 	h.send(1)
 	h.want("later", fate{dials: 1})
 	h.dialEnds(2*time.Minute, false)
-	h.want("the dial ignores its timeout", fate{dropped: 1})
+	h.want("this process has paused during the dial", fate{dropped: 1})
 	h.now = h.now.Add(time.Minute)
 	h.send(1)
 	h.want("a minute later", fate{dials: 1})

@@ -75,15 +75,20 @@ type queueCluster struct {
 	members []*memberlist.Memberlist
 	events  []*UserDelegate
 
+	tcpTimeout  time.Duration
 	silentUntil sync.Map // a time.Time by name
 	dials       atomic.Int32
 }
 
 func onOneQueue(t *testing.T, size int, f func(c *queueCluster)) {
+	onOneQueueWith(t, size, 2*time.Second, f)
+}
+
+func onOneQueueWith(t *testing.T, size int, tcpTimeout time.Duration, f func(c *queueCluster)) {
 	t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			link := memberlisttest.Faults{Latency: time.Millisecond}
-			c := &queueCluster{T: t, network: memberlisttest.New(memberlisttest.Options{Faults: link})}
+			c := &queueCluster{T: t, tcpTimeout: tcpTimeout, network: memberlisttest.New(memberlisttest.Options{Faults: link})}
 			t.Cleanup(func() {
 				c.network.Close()
 				time.Sleep(time.Minute) // for the waits of the transports
@@ -109,7 +114,7 @@ func (c *queueCluster) add() {
 	conf.LogOutput = io.Discard
 	conf.ProbeInterval = 5 * time.Second
 	conf.ProbeTimeout = 2 * time.Second
-	conf.TCPTimeout = 2 * time.Second
+	conf.TCPTimeout = c.tcpTimeout
 	conf.DisableTcpPings = true
 	m := Start(c.T, conf)
 	if len(c.members) > 0 {
@@ -177,6 +182,16 @@ func TestPausedMemberStaysOnATransportWithOneQueue(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestShortCutSplitsNoPairOnATransportWithOneQueue(t *testing.T) {
+	onOneQueueWith(t, 2, 10*time.Second, func(c *queueCluster) {
+		end := time.Now().Add(18 * time.Second)
+		c.silentUntil.Store("n0", end)
+		c.silentUntil.Store("n1", end)
+		time.Sleep(2 * time.Minute)
+		c.wantLeaves("")
+	})
 }
 
 func TestDialKeepsNoMemberAliveWithoutTCPPings(t *testing.T) {
