@@ -25,9 +25,6 @@ type Queue[T any] struct{ heap []*Item[T] }
 
 func (q *Queue[T]) Len() int { return len(q.heap) }
 
-// All returns the scheduled items. The slice is valid until the queue changes, and is read-only.
-func (q *Queue[T]) All() []*Item[T] { return q.heap }
-
 // Next returns the earliest deadline, or the zero time when there is none.
 func (q *Queue[T]) Next() time.Time {
 	if len(q.heap) == 0 {

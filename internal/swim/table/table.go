@@ -32,6 +32,8 @@ type Table struct {
 	picked []*Member // reused buffer for the result of Pick
 	tags   []byte    // a hash of each member's host, by index; a cache for FindByTag
 
+	leaving []*Member // the members whose leave message is being checked
+
 	sketch sketch.Sketch  // cached summary for comparing member lists; read it with Symbols
 	shared *SharedMembers // nil except in simulations
 	zones  *zones         // nil unless the program names zones
@@ -70,6 +72,18 @@ func (t *Table) Alone(self *Member) bool {
 		others--
 	}
 	return others == 0
+}
+
+// Leaving returns the members whose leave message is being checked. The caller must not change or
+// keep the slice.
+func (t *Table) Leaving() []*Member { return t.leaving }
+
+// AddLeaving adds m to Leaving.
+func (t *Table) AddLeaving(m *Member) { t.leaving = append(t.leaving, m) }
+
+// RemoveLeaving removes m from Leaving.
+func (t *Table) RemoveLeaving(m *Member) {
+	t.leaving = slices.DeleteFunc(t.leaving, func(other *Member) bool { return other == m })
 }
 
 // Peek returns the member with that name, or nil. The caller must neither change nor keep it,
