@@ -154,11 +154,13 @@ func TestPauseToleranceThatCutsRestartToleranceIsLogged(t *testing.T) {
 
 func TestCreateWarnsOfAForgottenAdvertisePort(t *testing.T) {
 	for _, test := range []struct {
-		advertise string
-		setsPort  bool
-		want      bool
+		advertise    string
+		setsPort     bool
+		ownTransport bool
+		want         bool
 	}{
 		{advertise: "127.0.0.1", want: true},
+		{advertise: "127.0.0.1", ownTransport: true, want: true},
 		{advertise: "127.0.0.1", setsPort: true},
 		{advertise: ""},
 		{advertise: "192.0.2.1"}, // behind NAT
@@ -169,6 +171,13 @@ func TestCreateWarnsOfAForgottenAdvertisePort(t *testing.T) {
 		c.AdvertiseAddr = test.advertise
 		if test.setsPort {
 			c.AdvertisePort = c.BindPort
+		}
+		if test.ownTransport {
+			transport, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{BindAddrs: []string{c.BindAddr}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			c.Transport = transport
 		}
 		nodetest.Start(t, c)
 		_, warnings, _ := strings.Cut(lines.Text(), "[WARN]")
