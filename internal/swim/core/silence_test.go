@@ -85,6 +85,8 @@ func (h *holder) suspectB() {
 	take(h.Core, new(swim.Effects))
 }
 
+func (h *holder) hearC() { h.silence.Heard(h.now, h.table.Named("c")) }
+
 func (h *holder) pingFromB() {
 	ping := wire.Ping{SeqNo: 1, SourceNode: []byte("b"), SourceAddr: []byte{10, 0, 0, 2}, SourcePort: 7946}
 	h.handlePing(h.now, new(swim.Endpoint), &ping, nil)
@@ -119,6 +121,7 @@ func TestPacketsShareADialAndItsResult(t *testing.T) {
 	h.dialEnds(2*time.Second, false)
 	h.want("the dial times out", fate{dropped: 2})
 	h.now = h.now.Add(7 * time.Second)
+	h.hearC()
 	h.send(1)
 	h.want("7 s after a timeout", fate{dropped: 1})
 	h.now = h.now.Add(time.Second)
@@ -126,13 +129,33 @@ func TestPacketsShareADialAndItsResult(t *testing.T) {
 	h.want("8 s after a timeout", fate{dials: 1})
 }
 
-func TestPingGetsANewDialAfterATimeout(t *testing.T) {
+func TestProbesAndNodesThatHearNobodyDialAgainAfterATimeout(t *testing.T) {
+	h := newHolder(t, nil)
+	h.suspectB()
+	h.send(1)
+	h.want("gossip", fate{dials: 1})
+	h.dialEnds(2*time.Second, false)
+	h.send(1)
+	h.want("the timeout, and gossip of a node that hears nobody", fate{dropped: 1, dials: 1})
+	h.dialEnds(2*time.Second, false)
+	h.hearC()
+	h.send(1)
+	h.want("the timeout, and gossip of a node that hears c", fate{dropped: 2})
+	h.startProbe(h.now, h.b)
+	h.want("a probe", fate{dials: 1})
+}
+
+func TestOnlyGossipWaitsForADialLongerThanAProbeInterval(t *testing.T) {
 	h := newHolder(t, nil)
 	h.relayToB()
 	h.want("the first ping", fate{dials: 1})
-	h.dialEnds(2*time.Second, false)
+	h.now = h.now.Add(h.p.ProbeInterval)
 	h.relayToB()
-	h.want("the timeout and the second ping", fate{dropped: 1, dials: 1})
+	h.want("a ping after one interval", fate{})
+	h.now = h.now.Add(time.Millisecond)
+	h.relayToB()
+	h.send(3)
+	h.want("a later ping, and gossip", fate{sent: 1})
 }
 
 func TestOneDialHoldsOnePacketOfOnlyBroadcasts(t *testing.T) {
@@ -276,8 +299,9 @@ func TestSlowSuccessIsRememberedLongerButNoResultOverAMinute(t *testing.T) {
 	h.send(1)
 	h.want("later", fate{dials: 1})
 	h.dialEnds(2*time.Minute, false)
-	h.want("this process has paused during the dial", fate{dropped: 1})
+	h.want("the dial ignores its timeout", fate{dropped: 1})
 	h.now = h.now.Add(time.Minute)
+	h.hearC()
 	h.send(1)
 	h.want("a minute later", fate{dials: 1})
 }

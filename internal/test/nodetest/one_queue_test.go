@@ -185,13 +185,15 @@ func TestPausedMemberStaysOnATransportWithOneQueue(t *testing.T) {
 }
 
 func TestShortCutSplitsNoPairOnATransportWithOneQueue(t *testing.T) {
-	onOneQueueWith(t, 2, 10*time.Second, func(c *queueCluster) {
-		end := time.Now().Add(18 * time.Second)
-		c.silentUntil.Store("n0", end)
-		c.silentUntil.Store("n1", end)
-		time.Sleep(2 * time.Minute)
-		c.wantLeaves("")
-	})
+	for _, tcpTimeout := range []time.Duration{2 * time.Second, 10 * time.Second} {
+		onOneQueueWith(t, 2, tcpTimeout, func(c *queueCluster) {
+			end := time.Now().Add(19 * time.Second)
+			c.silentUntil.Store("n0", end)
+			c.silentUntil.Store("n1", end)
+			time.Sleep(2 * time.Minute)
+			c.wantLeaves("")
+		})
+	}
 }
 
 func TestDialKeepsNoMemberAliveWithoutTCPPings(t *testing.T) {
