@@ -129,7 +129,7 @@ func TestPacketsShareADialAndItsResult(t *testing.T) {
 	h.want("8 s after a timeout", fate{dials: 1})
 }
 
-func TestProbesAndNodesThatHearNobodyDialAgainAfterATimeout(t *testing.T) {
+func TestNodeThatHearsNobodyDialsAgainAfterATimeout(t *testing.T) {
 	h := newHolder(t, nil)
 	h.suspectB()
 	h.send(1)
@@ -141,8 +141,13 @@ func TestProbesAndNodesThatHearNobodyDialAgainAfterATimeout(t *testing.T) {
 	h.hearC()
 	h.send(1)
 	h.want("the timeout, and gossip of a node that hears c", fate{dropped: 2})
-	h.startProbe(h.now, h.b)
-	h.want("a probe", fate{dials: 1})
+}
+
+func TestPingOfTheProgramNeverWaits(t *testing.T) {
+	h := newHolder(t, nil)
+	h.suspectB()
+	h.Ping(h.now, h.b.Endpoint())
+	h.want("a ping of a suspect", fate{sent: 1})
 }
 
 func TestOnlyGossipWaitsForADialLongerThanAProbeInterval(t *testing.T) {
