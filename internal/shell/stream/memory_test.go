@@ -83,6 +83,7 @@ func TestShortMessageDoesNotKeepItsFrame(t *testing.T) {
 	heap := func() float64 {
 		var stats runtime.MemStats
 		runtime.GC()
+		runtime.GC() // frees what earlier tests have left in a sync.Pool
 		runtime.ReadMemStats(&stats)
 		return float64(stats.HeapAlloc)
 	}
