@@ -17,7 +17,7 @@ const confirmShare = 4
 
 // confirmMembers runs before this node sends its member list to a lone node. It pings the members
 // that core.Core.PingStale considers stale, and waits briefly for their acks, so that the lone node
-// does not adopt members that are gone. With heavy packet loss it also waits for suspects to refute.
+// does not adopt members that are gone.
 func (e *Exchanger) confirmMembers() {
 	began := time.Now()
 	for delay := time.Millisecond; ; delay *= 2 {

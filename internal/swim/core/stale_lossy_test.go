@@ -6,7 +6,6 @@ import (
 
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/loss"
-	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -53,39 +52,6 @@ func TestLuckyProbesOfALossySeedHideNoMember(t *testing.T) {
 		s.observeReception(now.Add(tt.after))
 		if got := entryForLoneNode(t, s, now.Add(tt.after), "m5").Node.State; got != tt.want {
 			t.Errorf("%v after the last sign of loss, a silent member is sent as %v, want %v", tt.after, got, tt.want)
-		}
-	}
-}
-
-func TestLossySeedWaitsForARefutation(t *testing.T) {
-	for _, tt := range []struct {
-		name          string
-		lossy, stale  bool
-		before, after time.Duration // the wait before and after the refutation
-	}{
-		{"without loss", false, false, 0, 0},
-		{"with loss", true, true, 2 * time.Second, 500 * time.Millisecond},
-		{"with loss, when all have answered", true, false, 2 * time.Second, 0},
-	} {
-		s, now := crowdedCore(20, nil)
-		if tt.lossy {
-			becomeLossy(s, now)
-		}
-		if !tt.stale {
-			for _, m := range s.table.All() {
-				s.reconcile.Stale.Remove(m.Name())
-			}
-		}
-		s.suspect(now, s.table.Named("m5"), suspectMsg{incarnation: 1, from: "me", ownProbe: true})
-		if got := s.PingStale(now); got != tt.before {
-			t.Errorf("%s: a join waits %v for a suspect, want %v", tt.name, got, tt.before)
-		}
-		if got := entryForLoneNode(t, s, now, "m5").Node.State; got != swim.Suspect {
-			t.Errorf("%s: a suspect that has not refuted is sent as %v, want suspect", tt.name, got)
-		}
-		s.handleAlive(now, testkit.Alive("m5", 2, 5))
-		if got := s.PingStale(now); got != tt.after {
-			t.Errorf("%s: a join waits %v after the refutation, want %v", tt.name, got, tt.after)
 		}
 	}
 }
