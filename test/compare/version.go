@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"time"
 
@@ -49,15 +48,8 @@ func buildVersions(oldRev, newRev string) (before, after *version, err error) {
 }
 
 func lastRelease() (string, error) {
-	list, err := os.ReadFile("promises/releases.txt")
-	if err != nil {
-		return "", err
-	}
-	commits := regexp.MustCompile(`(?m)^[0-9a-f]{40}`).FindAll(list, -1)
-	if len(commits) == 0 {
-		return "", errors.New("promises/releases.txt names no commit")
-	}
-	return string(commits[len(commits)-1]), nil
+	commit, err := os.ReadFile("promises/release.txt")
+	return strings.TrimSpace(string(commit)), err
 }
 
 func findVersion(rev string) (*version, error) {

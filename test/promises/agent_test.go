@@ -15,11 +15,13 @@ import (
 	"time"
 )
 
+const testToken = "a-token-for-tests-only"
+
 // agent is a process of the verb agent on a free port of 127.0.0.1.
 type agent struct {
 	tree       *tree
 	name, addr string
-	url, token string // empty if the release serves no HTTP
+	url, token string
 	cmd        *exec.Cmd
 	in         io.Writer
 	out, log   syncBuffer
@@ -48,18 +50,9 @@ func (a *agent) String() string { return a.name + " (" + a.tree.name + ")" }
 // start runs an agent in dir until the test ends, and returns when the agent has started.
 func (tr *tree) start(t *testing.T, dir, name string, flags ...string) *agent {
 	t.Helper()
-	if tr.agentHas(t, "http") {
-		flags = append([]string{"-http", "127.0.0.1:0", "-socket", "off"}, flags...)
-	}
-	return tr.startBare(t, dir, name, flags...)
-}
-
-// startBare is start without the flags for HTTP, which the first release lacks.
-func (tr *tree) startBare(t *testing.T, dir, name string, flags ...string) *agent {
-	t.Helper()
-	args := []string{"agent", "-name", name, "-bind", "127.0.0.1:0", "-leave-timeout", "1m"}
-	a := &agent{tree: tr, name: name, cmd: tr.command(t.Context(), t, dir, append(args, flags...)...), ended: make(chan struct{})}
-	a.cmd.Env = append(a.cmd.Env, "XDG_RUNTIME_DIR="+dir) // for its socket
+	args := []string{"agent", "-name", name, "-bind", "127.0.0.1:0", "-leave-timeout", "1m", "-hide-payloads=false",
+		"-http", "127.0.0.1:0", "-socket", "off", "-token-file", writeFile(t, t.TempDir(), "token", testToken)}
+	a := &agent{tree: tr, name: name, token: testToken, cmd: tr.command(t.Context(), t, dir, append(args, flags...)...), ended: make(chan struct{})}
 	a.cmd.Stdout, a.cmd.Stderr = &a.out, &a.log
 	var err error
 	a.in, err = a.cmd.StdinPipe()
@@ -78,10 +71,7 @@ func (tr *tree) startBare(t *testing.T, dir, name string, flags ...string) *agen
 	a.await(t, "its start", func() bool { return a.lastEvent(name) != nil })
 	started := a.events()[0]
 	a.addr = started[2]
-	if i := slices.Index(started, "page"); i >= 0 {
-		a.url, a.token, _ = strings.Cut(started[i+1], "#token=")
-		a.url = strings.TrimSuffix(a.url, "/")
-	}
+	a.url = strings.TrimSuffix(started[slices.Index(started, "page")+1], "/")
 	return a
 }
 

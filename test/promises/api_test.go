@@ -10,14 +10,19 @@ import (
 )
 
 func TestExportedNamesStay(t *testing.T) {
-	eachRelease(t, func(t *testing.T, release *tree) {
-		for _, message := range api.Breaks(release.api(t), today.api(t)) {
-			t.Error(message)
-		}
-	})
+	release := theRelease(t)
+	for _, message := range api.Breaks(release.api(t), today.api(t)) {
+		broken(t, changedName(message), "%s", message)
+	}
 }
 
-// A module that the older releases lack is compared from the first release that has it.
+// changedName returns what a message of api.Breaks is about, as in Memberlist.Join or ring.New.
+func changedName(message string) string {
+	name, _, _ := strings.Cut(strings.NewReplacer("(", "", ")", "", "*", "").Replace(message), ":")
+	parts := strings.Split(name[strings.LastIndex(name, "/")+1:], ".")
+	return strings.Join(parts[max(0, len(parts)-2):], ".")
+}
+
 func TestEachReleasedModuleIsCompared(t *testing.T) {
 	for _, module := range []string{"", "/dropin", "/dropin/serf/serf", "/promcollector", "/quictransport", "/view"} {
 		found := func(s *source) bool { return s.pkg.Path() == project+module && isPublic(s.pkg) }

@@ -14,26 +14,20 @@ import (
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
-// The agent of a release takes in records that announce a channel, also signed ones, and passes them on.
+// The agent of the release takes in records that announce a channel, also signed ones, and passes them on.
 // That flag is the last of its byte, so the release and this commit must also take in a record with further flags.
 func TestChannelsMeetThroughRelease(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, release *tree) {
-		t.Run("open", func(t *testing.T) { meetThrough(t, release, false) })
-		if release.agentHas(t, "identity") {
-			t.Run("signed", func(t *testing.T) { meetThrough(t, release, true) })
-		}
-	})
+	release := theRelease(t)
+	t.Run("open", func(t *testing.T) { meetThrough(t, release, false) })
+	t.Run("signed", func(t *testing.T) { meetThrough(t, release, true) })
 }
 
 func meetThrough(t *testing.T, release *tree, signed bool) {
 	dir := t.TempDir()
-	var flags []string
+	flags := []string{"-plain"}
 	if signed {
 		flags = append(flags, "-identity", "old.pem", "-require-identity")
-	}
-	if release.agentHas(t, "plain") {
-		flags = append(flags, "-plain")
 	}
 	old := release.start(t, dir, "old", flags...)
 	channels, heard := map[string]*memberlist.Channel{}, new(syncBuffer)

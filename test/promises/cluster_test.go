@@ -11,90 +11,75 @@ import (
 // clusterSize is so small that each round of gossip goes to all members.
 const clusterSize = 3
 
-// cluster has agents of a release and of today's code.
+// cluster has agents of the release and of today's code.
 type cluster struct {
 	dir    string
-	plain  bool                       // the release has no tags, events or queries
 	flags  func(name string) []string // for the agents of both trees
 	agents []*agent
 	starts int
 }
 
-// The agents of a release are replaced one by one with today's, and then back.
+// The agents of the release are replaced one by one with today's, and then back.
 func TestRollingReplacementConverges(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, release *tree) {
-		t.Parallel()
-		modes := map[string]func(t *testing.T, dir, name string) []string{
-			"open": func(*testing.T, string, string) []string { return nil },
-			"encrypted": func(*testing.T, string, string) []string {
-				return []string{"-label", testLabel, "-key", testKeys[0]}
-			},
-		}
-		if release.agentHas(t, "identity") {
-			modes["sealed and signed"] = func(t *testing.T, dir, name string) []string {
-				return append(certified(t, release, dir, name), "-key", testKeys[0], "-seal", "required")
-			}
-		}
-		for mode, flags := range modes {
-			t.Run(mode, func(t *testing.T) {
-				t.Parallel()
-				c := &cluster{dir: t.TempDir(), plain: !release.agentHas(t, "tag")}
-				c.flags = func(name string) []string { return flags(t, c.dir, name) }
-				c.roll(t, release)
-			})
-		}
-	})
+	release := theRelease(t)
+	modes := map[string]func(t *testing.T, dir, name string) []string{
+		"open": func(*testing.T, string, string) []string { return nil },
+		"encrypted": func(*testing.T, string, string) []string {
+			return []string{"-label", testLabel, "-key", testKeys[0]}
+		},
+		"sealed and signed": func(t *testing.T, dir, name string) []string {
+			return append(certified(t, release, dir, name), "-key", testKeys[0], "-seal", "required")
+		},
+	}
+	for mode, flags := range modes {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			c := &cluster{dir: t.TempDir()}
+			c.flags = func(name string) []string { return flags(t, c.dir, name) }
+			c.roll(t, release)
+		})
+	}
 }
 
-// With the command line of a release, today's agent joins that release's, and each gets what is typed into the other.
+// With the same command line, today's agent joins that of the release, and each gets what is typed into the other.
 func TestUnchangedCommandLineJoins(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, release *tree) {
-		t.Parallel()
-		dir, typed := t.TempDir(), "hello from %s\n"
-		if release.agentHas(t, "tag") {
-			typed = "event hello from %s\n"
-		}
-		old := release.startBare(t, dir, "old", "-stdin")
-		ours := today.startBare(t, dir, "new", "-stdin", "-join", old.addr)
-		for from, to := range map[*agent]*agent{old: ours, ours: old} {
-			from.await(t, fmt.Sprint("the join of ", to), func() bool { return from.lists(to) })
-			to.await(t, fmt.Sprint("the join of ", from), func() bool { return to.lists(from) })
-			fmt.Fprintf(from.in, typed, from.name)
-			to.await(t, fmt.Sprint("the line of ", from), func() bool { return strings.Contains(to.out.String(), "from "+from.name) })
-		}
-	})
+	release := theRelease(t)
+	dir := t.TempDir()
+	old := release.start(t, dir, "old", "-stdin")
+	ours := today.start(t, dir, "new", "-stdin", "-join", old.addr)
+	for from, to := range map[*agent]*agent{old: ours, ours: old} {
+		from.await(t, fmt.Sprint("the join of ", to), func() bool { return from.lists(to) })
+		to.await(t, fmt.Sprint("the join of ", from), func() bool { return to.lists(from) })
+		fmt.Fprintf(from.in, "event hello from %s\n", from.name)
+		to.await(t, fmt.Sprint("the line of ", from), func() bool { return strings.Contains(to.out.String(), "from "+from.name) })
+	}
 }
 
 // An agent of either kind rotates the key of a mixed cluster.
-func TestKeyRotationBesideARelease(t *testing.T) {
+func TestKeyRotationBesideTheRelease(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, release *tree) {
-		t.Parallel()
-		if !release.agentHas(t, "tag") {
-			return // its agents take no key requests
+	release := theRelease(t)
+	c := &cluster{dir: t.TempDir()}
+	c.flags = func(name string) []string {
+		writeFile(t, c.dir, name+".keys", testKeys[0])
+		return []string{"-key-file", name + ".keys"}
+	}
+	c.add(t, today, "new")
+	c.add(t, release, "old")
+	for i, asker := range c.agents {
+		old, next := testKeys[i], testKeys[i+1]
+		for _, step := range [][2]string{{"install", next}, {"use", next}, {"remove", old}} {
+			asker.call(t, "POST /v1/agent/keys", fmt.Sprintf(`{"action": %q, "key": %q}`, step[0], step[1]))
 		}
-		c := &cluster{dir: t.TempDir()}
-		c.flags = func(name string) []string {
-			writeFile(t, c.dir, name+".keys", testKeys[0])
-			return []string{"-key-file", name + ".keys"}
-		}
-		c.add(t, today, "new")
-		c.add(t, release, "old")
-		for i, asker := range c.agents {
-			old, next := testKeys[i], testKeys[i+1]
-			for _, step := range [][2]string{{"install", next}, {"use", next}, {"remove", old}} {
-				asker.call(t, "POST /v1/agent/keys", fmt.Sprintf(`{"action": %q, "key": %q}`, step[0], step[1]))
-			}
-			for _, a := range c.agents {
-				if text := readFile(t, c.dir, a.name+".keys"); strings.Trim(text, "[]\" \n") != next {
-					t.Fatalf("after the rotation by %v, %v has %s", asker, a, text)
-				}
+		for _, a := range c.agents {
+			if text := readFile(t, c.dir, a.name+".keys"); strings.Trim(text, "[]\" \n") != next {
+				t.Fatalf("after the rotation by %v, %v has %s", asker, a, text)
 			}
 		}
-		c.checkPackets(t)
-	})
+	}
+	c.checkPackets(t)
 }
 
 func (c *cluster) roll(t *testing.T, release *tree) {
@@ -118,15 +103,8 @@ func (c *cluster) roll(t *testing.T, release *tree) {
 // add starts an agent, and waits until all agents list each other, and have the metadata of the new one.
 func (c *cluster) add(t *testing.T, tr *tree, name string) {
 	c.starts++
-	flags, mark := c.flags(name), fmt.Sprint("start=", c.starts)
-	switch {
-	case !c.plain:
-		flags = append(flags, "-tag", mark)
-	case tr == today:
-		flags = append(flags, "-meta", mark, "-plain")
-	default:
-		flags = append(flags, "-meta", mark)
-	}
+	mark := fmt.Sprint("start=", c.starts)
+	flags := append(c.flags(name), "-tag", mark)
 	if len(c.agents) > 0 {
 		flags = append(flags, "-join", c.agents[0].addr, "-join-once")
 	}
@@ -143,23 +121,16 @@ func (c *cluster) add(t *testing.T, tr *tree, name string) {
 }
 
 // checkPackets checks what streams cannot do: the exchange of tables alone would let the members converge.
-// The newest agent that serves HTTP pings all others, and sends them an event and a query.
+// The newest agent pings all others, and sends them an event and a query.
 func (c *cluster) checkPackets(t *testing.T) {
-	for _, a := range slices.Backward(c.agents) {
-		if a.url == "" {
-			continue
-		}
-		for _, b := range c.agents {
-			a.await(t, fmt.Sprint("an ack of ", b), func() bool {
-				var path struct{ Answered int }
-				return a == b || json.Unmarshal([]byte(a.call(t, "GET /v1/between?to="+b.name, "")), &path) == nil && path.Answered > 0
-			})
-		}
-		if !c.plain {
-			c.checkMessages(t, a)
-		}
-		return
+	a := c.agents[len(c.agents)-1]
+	for _, b := range c.agents {
+		a.await(t, fmt.Sprint("an ack of ", b), func() bool {
+			var path struct{ Answered int }
+			return a == b || json.Unmarshal([]byte(a.call(t, "GET /v1/between?to="+b.name, "")), &path) == nil && path.Answered > 0
+		})
 	}
+	c.checkMessages(t, a)
 }
 
 func (c *cluster) checkMessages(t *testing.T, from *agent) {

@@ -31,43 +31,32 @@ func (tr *tree) flags(t *testing.T, verb string) map[string]string {
 	return flags
 }
 
-// agentHas reports whether the tree's agent has a flag.
-func (tr *tree) agentHas(t *testing.T, flag string) bool {
-	flags := tr.flags(t, "agent")
-	if len(flags) == 0 {
-		t.Fatalf("found no flag in the help text of the agent of %s", tr.name)
-	}
-	_, ok := flags[flag]
-	return ok
-}
-
 // Each command line ends in -h. The command parses the flags before it, and then runs nothing.
 // So a flag passes if it is accepted, whether today's help text shows it or not.
 func TestVerbsAndFlagsStay(t *testing.T) {
-	eachRelease(t, func(t *testing.T, release *tree) {
-		verbs, count := release.verbs(t), 0
-		for _, verb := range verbs {
-			if _, err := today.try(t, "", verb, "-h"); err != nil {
-				t.Errorf("the verb %s is gone: %v", verb, err)
-				continue
-			}
-			if _, err := today.try(t, "", verb, "-no-such-flag", "-h"); err == nil {
-				t.Errorf("%s accepts any flag before -h, so its flags cannot be checked", verb)
-			}
-			for name, value := range release.flags(t, verb) {
-				count++
-				for _, words := range usesOf(t, release, verb, name, value) {
-					if _, err := today.try(t, "", words...); err != nil {
-						t.Errorf("the flag -%s of %s is refused: %v", name, verb, err)
-					}
+	release := theRelease(t)
+	verbs, count := release.verbs(t), 0
+	for _, verb := range verbs {
+		if _, err := today.try(t, "", verb, "-h"); err != nil {
+			broken(t, "memberlist "+verb, "the verb %s is gone: %v", verb, err)
+			continue
+		}
+		if _, err := today.try(t, "", verb, "-no-such-flag", "-h"); err == nil {
+			t.Errorf("%s accepts any flag before -h, so its flags cannot be checked", verb)
+		}
+		for name, value := range release.flags(t, verb) {
+			count++
+			for _, words := range usesOf(t, release, verb, name, value) {
+				if _, err := today.try(t, "", words...); err != nil {
+					broken(t, verb+" -"+name, "the flag -%s of %s is refused: %v", name, verb, err)
 				}
 			}
 		}
-		t.Logf("%d verbs, %d flags", len(verbs), count)
-		if count == 0 {
-			t.Fatal("found no flag in the help texts")
-		}
-	})
+	}
+	t.Logf("%d verbs, %d flags", len(verbs), count)
+	if count == 0 {
+		t.Fatal("found no flag in the help texts")
+	}
 }
 
 // usesOf returns command lines with a flag that the release accepts: one for each choice, or else just one.

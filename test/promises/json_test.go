@@ -123,19 +123,18 @@ func (s shape) lostIn(now shape) (lost []string) {
 // A type is compared with today's type of the same package and name. If it has been moved or renamed, it is
 // compared with the type that lacks the fewest of its fields.
 func TestJSONFieldsStay(t *testing.T) {
-	eachRelease(t, func(t *testing.T, release *tree) {
-		before, now := release.shapes(t), today.shapes(t)
-		t.Logf("%d types", len(before))
-		for _, name := range slices.Sorted(maps.Keys(before)) {
-			old, successor := before[name], name
-			if now[name] == nil {
-				successor = slices.MinFunc(slices.Sorted(maps.Keys(now)), func(a, b string) int {
-					return len(old.lostIn(now[a])) - len(old.lostIn(now[b]))
-				})
-			}
-			for _, loss := range old.lostIn(now[successor]) {
-				t.Errorf("JSON of %s: %s (today's type is %s)", name, loss, successor)
-			}
+	release := theRelease(t)
+	before, now := release.shapes(t), today.shapes(t)
+	t.Logf("%d types", len(before))
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		old, successor := before[name], name
+		if now[name] == nil {
+			successor = slices.MinFunc(slices.Sorted(maps.Keys(now)), func(a, b string) int {
+				return len(old.lostIn(now[a])) - len(old.lostIn(now[b]))
+			})
 		}
-	})
+		for _, loss := range old.lostIn(now[successor]) {
+			broken(t, strings.TrimPrefix(strings.Fields(loss)[0], "."), "JSON of %s: %s (today's type is %s)", name, loss, successor)
+		}
+	}
 }

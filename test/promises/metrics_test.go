@@ -69,24 +69,20 @@ func (tr *tree) families(t *testing.T) map[string]string {
 
 func TestMetricsStay(t *testing.T) {
 	now := today.metrics(t)
-	eachRelease(t, func(t *testing.T, release *tree) {
-		names := release.metrics(t)
-		t.Logf("%d names for go-metrics", len(names))
-		for _, name := range names {
-			if !slices.Contains(now, name) {
-				t.Errorf("the metric %s is gone", name)
-			}
+	release := theRelease(t)
+	names := release.metrics(t)
+	t.Logf("%d names for go-metrics", len(names))
+	for _, name := range names {
+		if !slices.Contains(now, name) {
+			broken(t, name, "the metric %s is gone", name)
 		}
-		if !release.agentHas(t, "http") {
-			return
+	}
+	// A member that is alone has nothing to report, so both agents show the families that begin at 0.
+	want, got := release.families(t), today.families(t)
+	t.Logf("%d families on /metrics", len(want))
+	for _, name := range slices.Sorted(maps.Keys(want)) {
+		if got[name] != want[name] {
+			broken(t, name, "/metrics has no %s %s", want[name], name)
 		}
-		// A member that is alone has nothing to report, so both agents show the families that begin at 0.
-		want, got := release.families(t), today.families(t)
-		t.Logf("%d families on /metrics", len(want))
-		for _, name := range slices.Sorted(maps.Keys(want)) {
-			if got[name] != want[name] {
-				t.Errorf("/metrics has no %s %s", want[name], name)
-			}
-		}
-	})
+	}
 }

@@ -11,10 +11,9 @@ var pinned = regexp.MustCompile(`(?m)` + project + ` (?:v\S*\d{14}-([0-9a-f]{12}
 
 // A program that requires only a nested module gets the library at the pin, and must not miss a released fix.
 // A commit cannot name itself, so the pin may be older than the release if the library's code is the same.
-func TestPinHasTheNewestRelease(t *testing.T) {
-	all := releases(t)
-	newest := all[len(all)-1].name
-	library := []string{"go.mod", "*.go", ":!*_test.go", ":!cmd", ":!examples", ":!interop", ":!test", ":!internal/test", ":!internal/tools"}
+func TestPinHasTheRelease(t *testing.T) {
+	release := theRelease(t).name
+	library := []string{"go.mod", "*.go", ":!*_test.go", ":!cmd", ":!examples", ":!test", ":!internal/test", ":!internal/tools"}
 	for _, module := range nestedModules {
 		library = append(library, ":!"+module)
 	}
@@ -28,10 +27,10 @@ func TestPinHasTheNewestRelease(t *testing.T) {
 			continue // a release is being prepared, and this commit will get the tag
 		}
 		pin := commit + version
-		missed, err := git(append([]string{"log", "--oneline", pin + ".." + newest, "--"}, library...)...)
+		missed, err := git(append([]string{"log", "--oneline", pin + ".." + release, "--"}, library...)...)
 		must(t, err)
 		if missed != "" {
-			t.Errorf("%s requires the library at %s, which lacks these changes of the release %s. Run .ci/pin main.\n%s", module, pin, newest, strings.TrimSpace(missed))
+			t.Errorf("%s requires the library at %s, which lacks these changes of the release %s. Run .ci/pin main.\n%s", module, pin, release, strings.TrimSpace(missed))
 		}
 	}
 }

@@ -55,45 +55,41 @@ func (tr *tree) routes(t *testing.T) []string {
 
 // An agent of the release and one of today's code get the same requests. The agent serves all routes of package status.
 func TestRoutesStay(t *testing.T) {
-	eachRelease(t, func(t *testing.T, release *tree) {
-		routes := release.routes(t)
-		if !release.agentHas(t, "http") && len(routes) == 0 {
-			return
-		}
-		old, now := startServer(t, release), startServer(t, today)
-		optional, served := optionalFields(t), 0
-		if i := slices.Index(routes, leaveRoute); i >= 0 {
-			routes = append(slices.Delete(routes, i, i+1), leaveRoute)
-		}
-		for _, route := range routes {
-			want := old.ask(t, route)
-			_, hasRequest := requests[route]
-			switch {
-			case !hasRequest && (want.status == http.StatusNotFound || want.status == http.StatusMethodNotAllowed):
-				t.Logf("the agent does not serve %s; the source must still have it", route)
-				if !slices.Contains(today.routes(t), route) {
-					t.Errorf("%s is gone from the source", route)
-				}
-				continue
-			case want.status != http.StatusOK:
-				t.Errorf("the release answers %s with %v; put a valid request into the table requests", route, want)
-				continue
+	release := theRelease(t)
+	routes := release.routes(t)
+	old, now := startServer(t, release), startServer(t, today)
+	optional, served := optionalFields(t), 0
+	if i := slices.Index(routes, leaveRoute); i >= 0 {
+		routes = append(slices.Delete(routes, i, i+1), leaveRoute)
+	}
+	for _, route := range routes {
+		want := old.ask(t, route)
+		_, hasRequest := requests[route]
+		switch {
+		case !hasRequest && (want.status == http.StatusNotFound || want.status == http.StatusMethodNotAllowed):
+			t.Logf("the agent does not serve %s; the source must still have it", route)
+			if !slices.Contains(today.routes(t), route) {
+				broken(t, route, "%s is gone from the source", route)
 			}
-			served++
-			got := now.ask(t, route)
-			if got.status != want.status || got.contentType != want.contentType {
-				t.Errorf("%s is answered with %v; the release answers with %d %s", route, got, want.status, want.contentType)
-				continue
-			}
-			for _, loss := range lostValues("", want.value, got.value, optional) {
-				t.Errorf("the answer to %s: %s", route, loss)
-			}
+			continue
+		case want.status != http.StatusOK:
+			t.Errorf("the release answers %s with %v; put a valid request into the table requests", route, want)
+			continue
 		}
-		t.Logf("%d routes", served)
-		if served == 0 {
-			t.Fatal("found no route that the agent serves")
+		served++
+		got := now.ask(t, route)
+		if got.status != want.status || got.contentType != want.contentType {
+			broken(t, route, "%s is answered with %v; the release answers with %d %s", route, got, want.status, want.contentType)
+			continue
 		}
-	})
+		for _, loss := range lostValues("", want.value, got.value, optional) {
+			broken(t, route, "the answer to %s: %s", route, loss)
+		}
+	}
+	t.Logf("%d routes", served)
+	if served == 0 {
+		t.Fatal("found no route that the agent serves")
+	}
 }
 
 // server is the agent "a" of a cluster of two.

@@ -31,12 +31,9 @@ var checked = struct {
 	files *token.FileSet
 }{byDir: map[string]*source{}, files: token.NewFileSet()}
 
-// unreleased are the folders whose modules no user imports. Earlier releases have interop and netns in the place of test.
-var unreleased = []string{"test", "interop", "netns"}
-
 // isUnreleased takes the path of a folder, from the top of a tree.
 func isUnreleased(folder string) bool {
-	return slices.Contains(unreleased, folder) || slices.Contains([]string{"testdata", "node_modules", ".git"}, filepath.Base(folder))
+	return folder == "test" || slices.Contains([]string{"testdata", "node_modules", ".git"}, filepath.Base(folder))
 }
 
 func inProject(path string) bool { return path == project || strings.HasPrefix(path, project+"/") }
@@ -52,7 +49,7 @@ func (tr *tree) packages(t *testing.T) []*source {
 	return all
 }
 
-// load checks the types from source. Export data would cost a compilation of each module of each release.
+// load checks the types from source. Export data would cost a compilation of each module of the release.
 func load(root string) (all []*source, err error) {
 	checked.Lock()
 	defer checked.Unlock()

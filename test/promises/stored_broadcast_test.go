@@ -14,20 +14,15 @@ func openBroadcasts(t *testing.T, tr *tree, dir string, _ content) {
 	runPacketTest(t, tr, "TestReplay", dir)
 }
 
-// Today's code and each release with package broadcast understand each other. The stored packets are checked here too,
-// so that a change of that package needs only this test, which builds no command.
+// Today's code and the release understand each other. The stored packets are checked here too, so
+// that a change of package broadcast needs only this test, which builds no command.
 func TestBroadcastPackets(t *testing.T) {
-	ours := t.TempDir()
+	release, ours := theRelease(t), t.TempDir()
 	writeBroadcasts(t, today, ours, nil)
-	for _, release := range releases(t) {
-		if !release.has("broadcast") {
-			continue
-		}
-		theirs, err := filepath.Abs(filepath.Join("testdata", release.name))
-		must(t, err)
-		t.Run("from "+release.name, func(t *testing.T) { openBroadcasts(t, today, theirs, content{}) })
-		t.Run("to "+release.name, func(t *testing.T) { openBroadcasts(t, release, ours, content{}) })
-	}
+	theirs, err := filepath.Abs(filepath.Join("testdata", release.name))
+	must(t, err)
+	t.Run("from the release", func(t *testing.T) { openBroadcasts(t, today, theirs, content{}) })
+	t.Run("to the release", func(t *testing.T) { openBroadcasts(t, release, ours, content{}) })
 }
 
 // runPacketTest runs a test of testdata/broadcast on the code of the tree, with the recording in dir.

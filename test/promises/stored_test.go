@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var write = flag.Bool("write", false, "store the files of each release that has none in testdata")
+var write = flag.Bool("write", false, "store the files of the release, if it has none in testdata")
 
 // contentFile says what the other files of a release contain.
 const contentFile = "content.json"
@@ -32,7 +32,7 @@ type content struct {
 // format is a kind of stored file.
 type format struct {
 	name string
-	flag string // a release has the format if its agent has this flag
+	file string // a folder in testdata has the format if it has this file
 
 	// write lets the release write the files into dir, and notes their content. It copies a file that users write.
 	write func(t *testing.T, release *tree, dir string, c *content)
@@ -42,32 +42,45 @@ type format struct {
 }
 
 var formats = []format{
-	{"key file of lines", "key-file", writeKeyLines, openKeyLines},
-	{"rewritten key files", "lock-keys", writeRotatedKeys, openRotatedKeys},
-	{"snapshots", "tag", writeSnapshots, openSnapshots}, // tags come with package serf
-	{"identity and certificate", "identity", writeIdentity, openIdentity},
-	{"token", "token-file", writeToken, openToken},
-	{"seeds", "config", writeSeeds, openSeeds}, // -join file:PATH is as old as -config
-	{"tags file", "tags-file", writeTags, openTags},
-	{"settings", "config", writeSettings, openSettings},
-	{"broadcast packets", "keep-lossy-members", writeBroadcasts, openBroadcasts}, // the flag is as old as the package
+	{"key file of lines", "keys.txt", writeKeyLines, openKeyLines},
+	{"rewritten key files", "rotated.json", writeRotatedKeys, openRotatedKeys},
+	{"snapshots", "snapshot", writeSnapshots, openSnapshots},
+	{"identity and certificate", "member.pem", writeIdentity, openIdentity},
+	{"token", "token", writeToken, openToken},
+	{"seeds", "seeds", writeSeeds, openSeeds},
+	{"tags file", "tags.json", writeTags, openTags},
+	{"settings", "settings.json", writeSettings, openSettings},
+	{"broadcast packets", "broadcast.json", writeBroadcasts, openBroadcasts},
+}
+
+// formatCommits have written the first files of a format version. Their folders in testdata stay.
+var formatCommits = []string{
+	"1c384ea", // the key file of lines
+	"7efac4d", // the snapshot, the JSON key file, the identity, certificate and token, the settings and seeds
+	"b868bd8", // the tags file, and the state of view
+	"b44af03", // version 2 of that state
+}
+
+// storedCommits returns the names of the folders in testdata that have stored files.
+func storedCommits(t *testing.T) []string {
+	return append(slices.Clone(formatCommits), theRelease(t).name)
 }
 
 func TestStoredFilesOpenWhole(t *testing.T) {
-	eachRelease(t, func(t *testing.T, release *tree) {
-		dir := filepath.Join("testdata", release.name)
-		offered := slices.DeleteFunc(slices.Clone(formats), func(f format) bool { return !release.agentHas(t, f.flag) })
-		if _, err := os.Stat(dir); err != nil && *write {
-			store(t, release, offered, dir)
-		} else if err != nil {
-			t.Fatalf("the release has no files in %s. Write them once, and commit them:\n\tgo test -C test ./promises -run TestStored -write", dir)
-		}
-		openAll(t, today, offered, dir)
-	})
+	release := theRelease(t)
+	dir := filepath.Join("testdata", release.name)
+	if _, err := os.Stat(dir); err != nil && *write {
+		store(t, release, dir)
+	} else if err != nil {
+		t.Fatalf("the release has no files in %s. Write them once, and commit them:\n\tgo test -C test ./promises -run TestStored -write", dir)
+	}
+	for _, commit := range storedCommits(t) {
+		t.Run(commit, func(t *testing.T) { openAll(t, today, filepath.Join("testdata", commit)) })
+	}
 }
 
 // store creates dir only if the release itself opens all that it has written.
-func store(t *testing.T, release *tree, formats []format, dir string) {
+func store(t *testing.T, release *tree, dir string) {
 	tmp, c := t.TempDir(), content{Note: "All keys and tokens in this folder are public, and for tests only."}
 	for _, f := range formats {
 		f.write(t, release, tmp, &c)
@@ -75,18 +88,21 @@ func store(t *testing.T, release *tree, formats []format, dir string) {
 	text, err := json.MarshalIndent(c, "", "\t")
 	must(t, err)
 	writeFile(t, tmp, contentFile, string(text)+"\n")
-	if !t.Run("the release itself", func(t *testing.T) { openAll(t, release, formats, tmp) }) || t.Failed() {
+	if !t.Run("the release itself", func(t *testing.T) { openAll(t, release, tmp) }) || t.Failed() {
 		t.Fatalf("nothing is stored in %s, because the release failed to write or open its own files", dir)
 	}
 	must(t, os.CopyFS(dir, os.DirFS(tmp)))
 }
 
-func openAll(t *testing.T, tr *tree, formats []format, dir string) {
+func openAll(t *testing.T, tr *tree, dir string) {
 	var c content
 	must(t, json.Unmarshal([]byte(readFile(t, dir, contentFile)), &c))
 	files, err := os.ReadDir(dir)
 	must(t, err)
 	for _, f := range formats {
+		if _, err := os.Stat(filepath.Join(dir, f.file)); err != nil {
+			continue // the format is younger than these files
+		}
 		t.Run(f.name, func(t *testing.T) {
 			tmp := t.TempDir()
 			for _, file := range files {
@@ -100,24 +116,21 @@ func openAll(t *testing.T, tr *tree, formats []format, dir string) {
 }
 
 // firstVersion matches a stored file in the output of git log --raw: its hash, its path below the module, and its
-// release, if it has one. The module was called interop when the first files were written.
-var firstVersion = regexp.MustCompile(`(?m) ([0-9a-f]{40}) A\t(?:interop|test)/(promises/testdata/(?:([0-9a-f]{7})|view-\d+)/.+)$`)
+// commit. The module was called interop when the first files were written.
+var firstVersion = regexp.MustCompile(`(?m) ([0-9a-f]{40}) A\t(?:interop|test)/(promises/testdata/([0-9a-f]{7})/.+)$`)
 
 // The judge is git's history, because whoever rewrites a file can also rewrite a list of sums.
 func TestStoredFilesAreNeverRewritten(t *testing.T) {
-	listed := releases(t)
+	kept := storedCommits(t)
 	log, err := git("log", "--reverse", "--format=", "--raw", "--no-abbrev", "--no-renames", "--diff-filter=A", "--", "interop/promises/testdata", "test/promises/testdata")
 	must(t, err)
 	seen := map[string]bool{}
 	for _, m := range firstVersion.FindAllStringSubmatch(log, -1) {
-		first, path, release := m[1], "test/"+m[2], m[3]
-		if seen[path] {
+		first, path, commit := m[1], "test/"+m[2], m[3]
+		if seen[path] || !slices.Contains(kept, commit) {
 			continue
 		}
-		if release != "" && !seen[release] && !slices.ContainsFunc(listed, func(tr *tree) bool { return tr.name == release }) {
-			t.Errorf("the release %s has been removed from releases.txt", release)
-		}
-		seen[path], seen[release] = true, true
+		seen[path] = true
 		if now, _ := git("hash-object", "--no-filters", path); strings.TrimSpace(now) != first {
 			t.Errorf("%s has been rewritten or deleted. Restore it:\n\tgit show %s >%[1]s", path, first)
 		}

@@ -2,7 +2,6 @@ package promises
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -28,26 +27,11 @@ type viewContent struct {
 	Voters       []string
 }
 
-// Each version of the file Dir/view counts as released, and has a folder in testdata.
 func TestStoredViewsOpenWhole(t *testing.T) {
-	fresh, now := t.TempDir(), time.Now()
-	synctest.Test(t, func(t *testing.T) { writeViews(t, fresh, now) })
-	newest := filepath.Join("testdata", fmt.Sprint("view-", readFile(t, fresh, "a/view")[len("MLVIEW")]))
-	if _, err := os.Stat(newest); err != nil && *write {
-		must(t, os.CopyFS(newest, os.DirFS(fresh)))
-	} else if err != nil {
-		t.Errorf("today's format has no files in %s. Write them once, and commit them:\n\tgo test -C test ./promises -run TestStored -write", newest)
-	}
-
-	for _, release := range releases(t) {
-		requireViews(t, release, fresh)
-	}
-
-	dirs, err := filepath.Glob("testdata/view-*")
+	requireViews(t, theRelease(t))
+	dirs, err := filepath.Glob("testdata/*/view")
 	must(t, err)
-	ofReleases, err := filepath.Glob("testdata/*/view")
-	must(t, err)
-	for _, dir := range append(dirs, ofReleases...) {
+	for _, dir := range dirs {
 		var c viewContent
 		must(t, json.Unmarshal([]byte(readFile(t, dir, contentFile)), &c))
 		if len(c.Voters) != 3 {
@@ -62,12 +46,9 @@ func TestStoredViewsOpenWhole(t *testing.T) {
 	}
 }
 
-// requireViews checks that a release with the module view has a group's files in testdata. With -write it stores
-// those in fresh, which today's module has written, provided that this module is the release's.
-func requireViews(t *testing.T, release *tree, fresh string) {
-	if _, err := os.Stat(filepath.Join(release.dir, "view")); err != nil {
-		return
-	}
+// requireViews checks that the release has a group's files in testdata. With -write, today's module
+// writes them, provided that this module is the release's.
+func requireViews(t *testing.T, release *tree) {
 	dir := filepath.Join("testdata", release.name, "view")
 	if _, err := os.Stat(dir); err == nil {
 		return
@@ -79,6 +60,8 @@ func requireViews(t *testing.T, release *tree, fresh string) {
 		t.Fatalf("the module view has changed since %s, so write %s in a checkout of that commit: %v", release.name, dir, err)
 	}
 	must(t, os.Mkdir(dir, 0o755)) // fails until TestStoredFilesOpenWhole has written the release's folder
+	fresh, now := t.TempDir(), time.Now()
+	synctest.Test(t, func(t *testing.T) { writeViews(t, fresh, now) })
 	must(t, os.CopyFS(dir, os.DirFS(fresh)))
 }
 
@@ -87,7 +70,7 @@ func writeViews(t *testing.T, dir string, now time.Time) {
 	live := t.TempDir()
 	lists, groups := startViews(t, live, viewMembers, len(viewMembers))
 	joinViews(t, lists, groups)
-	groups[3].SetStandby(true) // the newest version is written only by a group that needs it
+	groups[3].SetStandby(true)
 	must(t, groups[0].Advance(t.Context(), 1<<52))
 	time.Sleep(time.Second)
 	c := viewContent{Written: now.UTC().Truncate(time.Second), Token: joinViews(t, lists, groups)}

@@ -33,7 +33,7 @@ var (
 	// today is this checkout, with its uncommitted changes.
 	today *tree
 
-	releasedTrees = sync.OnceValues(readReleases)
+	releasedTree = sync.OnceValues(readRelease)
 )
 
 func TestMain(m *testing.M) {
@@ -68,20 +68,13 @@ func newTree(name, dir string) *tree {
 	return tr
 }
 
-// releases returns the trees of releases.txt, oldest first.
-func releases(t *testing.T) []*tree {
+// theRelease returns the tree of the commit in release.txt.
+func theRelease(t *testing.T) *tree {
 	t.Helper()
 	watchCheckout()
-	trees, err := releasedTrees()
+	release, err := releasedTree()
 	must(t, err)
-	return trees
-}
-
-// eachRelease runs check as a subtest for each release.
-func eachRelease(t *testing.T, check func(t *testing.T, release *tree)) {
-	for _, release := range releases(t) {
-		t.Run(release.name, func(t *testing.T) { check(t, release) })
-	}
+	return release
 }
 
 // watchCheckout makes go test forget a cached result when a file of the checkout changes. go test notes
@@ -97,8 +90,8 @@ var watchCheckout = sync.OnceFunc(func() {
 	})
 })
 
-func readReleases() (trees []*tree, err error) {
-	list, err := os.ReadFile("releases.txt")
+func readRelease() (*tree, error) {
+	text, err := os.ReadFile("release.txt")
 	if err != nil {
 		return nil, err
 	}
@@ -108,28 +101,15 @@ func readReleases() (trees []*tree, err error) {
 	} else if strings.TrimSpace(shallow) != "false" {
 		return nil, fmt.Errorf("this clone is shallow, but %s", advice)
 	}
-	for line := range strings.Lines(string(list)) {
-		commit, _, _ := strings.Cut(line, "#")
-		commit = strings.TrimSpace(commit)
-		if commit == "" {
-			continue
-		}
-		if !regexp.MustCompile(`^[0-9a-f]{40}$`).MatchString(commit) {
-			return nil, fmt.Errorf("releases.txt: %q is not the full hash of a commit", commit)
-		}
-		if _, err := git("cat-file", "-e", commit+"^{commit}"); err != nil {
-			return nil, fmt.Errorf("this clone lacks the release %s, but %s", commit, advice)
-		}
-		dir, err := unpack(commit)
-		if err != nil {
-			return nil, err
-		}
-		trees = append(trees, newTree(commit[:7], dir))
+	commit := strings.TrimSpace(string(text))
+	if !regexp.MustCompile(`^[0-9a-f]{40}$`).MatchString(commit) {
+		return nil, fmt.Errorf("release.txt: %q is not the full hash of a commit", commit)
 	}
-	if len(trees) == 0 {
-		return nil, fmt.Errorf("releases.txt names no commit")
+	if _, err := git("cat-file", "-e", commit+"^{commit}"); err != nil {
+		return nil, fmt.Errorf("this clone lacks the release %s, but %s", commit, advice)
 	}
-	return trees, nil
+	dir, err := unpack(commit)
+	return newTree(commit[:7], dir), err
 }
 
 // unpack returns a folder with the files of a commit. The path is the same in each run, because Go's build cache
@@ -159,7 +139,7 @@ func unpack(commit string) (string, error) {
 	return dir, err
 }
 
-// goBuild runs go build, run or test in the tree. A release is compiled without optimisation, which is cheaper.
+// goBuild runs go build, run or test in the tree. The release is compiled without optimisation, which is cheaper.
 // Today's code keeps the usual flags, so that it shares the build cache with other tests.
 func (tr *tree) goBuild(verb string, args ...string) (string, error) {
 	flags := []string{verb, "-buildvcs=false", "-ldflags=-s -w"}
@@ -185,11 +165,6 @@ func writeOverlay(t *testing.T, replace map[string]string) string {
 	text, err := json.Marshal(map[string]any{"Replace": replace})
 	must(t, err)
 	return writeFile(t, t.TempDir(), "overlay.json", string(text))
-}
-
-func (tr *tree) has(path string) bool {
-	_, err := os.Stat(filepath.Join(tr.dir, path))
-	return err == nil
 }
 
 // command returns the tree's command, which will run in dir.

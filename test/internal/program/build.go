@@ -4,7 +4,7 @@
 //
 //	program.Build(program.Member)
 //	program.Build(program.Member, program.Original())
-//	program.Build(program.Member, program.Release("7efac4d"))
+//	program.Build(program.Member, program.Release("d8bdde0e"))
 //
 // The functions that build take no test, because TestMain calls them too. They panic if a step fails.
 package program

@@ -8,26 +8,26 @@ import (
 	"testing"
 )
 
-// comparison is a table with a column for each lineup.
+// comparison is a table with a column for each library.
 type comparison struct {
-	t       *testing.T
-	lineups []lineup
-	rows    [][]string
+	t         *testing.T
+	libraries []library
+	rows      [][]string
 }
 
 // newComparison returns a table that is printed in Markdown when the test ends. Rows without a
 // result are left out.
-func newComparison(t *testing.T, title string, lineups []lineup) *comparison {
+func newComparison(t *testing.T, title string, libraries []library) *comparison {
 	if skip != "" {
 		t.Skip(skip)
 	}
-	c := &comparison{t: t, lineups: lineups}
+	c := &comparison{t: t, libraries: libraries}
 	t.Cleanup(func() {
 		head := []string{title}
-		for _, l := range lineups {
-			head = append(head, l.name)
+		for _, l := range libraries {
+			head = append(head, string(l))
 		}
-		text := "\n| " + strings.Join(head, " | ") + " |\n|---|" + strings.Repeat("--:|", len(lineups)) + "\n"
+		text := "\n| " + strings.Join(head, " | ") + " |\n|---|" + strings.Repeat("--:|", len(libraries)) + "\n"
 		for _, row := range c.rows {
 			if slices.Max(row[1:]) != "" {
 				text += "| " + strings.Join(row, " | ") + " |\n"
@@ -40,19 +40,19 @@ func newComparison(t *testing.T, title string, lineups []lineup) *comparison {
 
 // row adds a row, and returns its cells.
 func (c *comparison) row(what string) []string {
-	row := append([]string{what}, make([]string, len(c.lineups))...)
+	row := append([]string{what}, make([]string, len(c.libraries))...)
 	c.rows = append(c.rows, row)
 	return row[1:]
 }
 
-// compare fills a row in a parallel subtest, which runs all lineups at the same time.
-func (c *comparison) compare(name, what string, run func(*testing.T, lineup) string) {
+// compare fills a row in a parallel subtest, which runs all libraries at the same time.
+func (c *comparison) compare(name, what string, run func(*testing.T, library) string) {
 	cells := c.row(what)
 	c.t.Run(name, func(t *testing.T) {
 		t.Parallel()
 		var running sync.WaitGroup
-		for i, l := range c.lineups {
-			running.Go(func() { t.Run(l.name, func(t *testing.T) { cells[i] = run(t, l) }) })
+		for i, l := range c.libraries {
+			running.Go(func() { t.Run(string(l), func(t *testing.T) { cells[i] = run(t, l) }) })
 		}
 		running.Wait()
 	})

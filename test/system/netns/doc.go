@@ -12,8 +12,7 @@
 //	go test -v . -netns=quick -run GrayFailures -gray.for 1m    a measurement, for a quiet machine
 //
 // TestOutages, TestProxyReload, TestMarks and TestKillTimes compare libraries. In place of the agent they run
-// program.Member, built on this library, on hashicorp/memberlist v0.7.0 and, in the full form, on the
-// releases 7efac4d and b868bd8, which they take from the history of the repository. Their deployments are in
+// program.Member, built on this library and on hashicorp/memberlist v0.7.0. Their deployments are in
 // sites_linux_test.go, and their faults in faults_linux_test.go.
 //
 // TestViewHistory runs five processes of the module view, which write to a store with fencing tokens

@@ -80,9 +80,9 @@ func (s *site) knownAfter(killed time.Time) time.Duration {
 // killSeries is a cell of the table of TestKillTimes.
 type killSeries struct {
 	killing
-	lineup lineup
-	cell   *string
-	took   []time.Duration // sorted
+	library library
+	cell    *string
+	took    []time.Duration // sorted
 }
 
 func (k *killSeries) add(took time.Duration) {
@@ -98,7 +98,7 @@ func (k *killSeries) add(took time.Duration) {
 func measureKills(t *testing.T, series []*killSeries) {
 	var victims []*site
 	for _, k := range series {
-		_, sites := newSites(t, k.lineup, 8, 1, k.deploy)
+		_, sites := newSites(t, k.library, 8, 1, k.deploy)
 		victims = append(victims, sites[0])
 	}
 	time.Sleep(settleTime)
@@ -117,13 +117,12 @@ func TestKillTimes(t *testing.T) {
 	if *killRuns == 0 {
 		t.Skip("needs -kills")
 	}
-	both := []lineup{only(ours), only(original)}
-	rows := newComparison(t, fmt.Sprintf("one of 8 members is killed: until all know, median (range) of %d runs", *killRuns), both)
+	rows := newComparison(t, fmt.Sprintf("one of 8 members is killed: until all know, median (range) of %d runs", *killRuns), bothLibraries)
 	seriesOf := func(killings ...killing) (series []*killSeries) {
 		for _, k := range killings {
 			cells := rows.row(k.what)
-			for i, l := range both {
-				series = append(series, &killSeries{killing: k, lineup: l, cell: &cells[i]})
+			for i, l := range bothLibraries {
+				series = append(series, &killSeries{killing: k, library: l, cell: &cells[i]})
 			}
 		}
 		return series
@@ -133,24 +132,4 @@ func TestKillTimes(t *testing.T) {
 		t.Run("small", func(t *testing.T) { measureKills(t, small) })
 		t.Run("large", func(t *testing.T) { measureKills(t, large) })
 	}
-}
-
-// Idle connections between this library and the release tell of a kill, whichever of the two is
-// killed.
-func TestKillInMixedCluster(t *testing.T) {
-	if *mode != modeFull {
-		t.Skip("not one of the quick ones")
-	}
-	all := append([]lineup{{"ours-among-7efac4d", ours, release, release}}, mixedLineups...)
-	newComparison(t, "mixed cluster", all).compare("kill", "until all know of a kill", func(t *testing.T, l lineup) string {
-		nw, sites := newSites(t, l, 8, 1, onHost)
-		s := sites[0]
-		nw.awaitWires(nw.hosts)
-		took := s.knownAfter(killMember(s))
-		if took >= shortestSuspicion {
-			t.Errorf("all know after %v, which is no sooner than without idle connections", took)
-		}
-		nw.none(nw.log.since(0, "failed", nw.others(s.host)))
-		return round(took).String()
-	})
 }

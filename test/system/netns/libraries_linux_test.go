@@ -15,23 +15,16 @@ import (
 type library string
 
 const (
-	ours      library = "ours"
-	original  library = "v0.7.0"
-	release   library = "7efac4d" // a release that takes any idle connection's end for evidence
-	smallMark library = "b868bd8" // a released commit, which marks its idle connections with a segment size of 500
+	ours     library = "ours"
+	original library = "v0.7.0"
 )
 
 // path is beside the agent, so that the tests find it inside their namespaces.
 func (l library) path(agent string) string { return filepath.Join(filepath.Dir(agent), string(l)) }
 
-// buildMembers builds the member on each library. Only the full form builds the releases.
+// buildMembers builds the member on each library.
 func buildMembers(agent string) error {
 	flags := map[library][]string{ours: nil, original: {program.Original()}}
-	if *mode == modeFull {
-		for _, l := range []library{release, smallMark} {
-			flags[l] = []string{program.Release(string(l))}
-		}
-	}
 	for l := range flags {
 		member := program.Build(program.Member, append(flags[l], "-buildvcs=false", "-ldflags=-s -w")...)
 		if err := os.Link(member, l.path(agent)); err != nil {
@@ -41,19 +34,8 @@ func buildMembers(agent string) error {
 	return nil
 }
 
-// lineup says which libraries the members of a cluster use.
-type lineup struct {
-	name      string
-	victims   library // the members that a scenario hits
-	even, odd library // the other members, by the number of their host
-}
-
-func only(l library) lineup { return lineup{string(l), l, l, l} }
-
-var mixedLineups = []lineup{
-	{"ours-in-mixed", ours, ours, release},
-	{"7efac4d-among-ours", release, ours, ours},
-}
+// bothLibraries are the columns of a comparison.
+var bothLibraries = []library{ours, original}
 
 // settleTime lets members that know each other open their idle connections: one in each second, and
 // one more attempt. Tests cannot count the idle connections instead, because the number depends on
@@ -66,7 +48,7 @@ var clustersStarting = make(chan struct{}, 2)
 
 // newSites makes a network with a member on every host, and waits until all know each other. The last
 // hosts are the victims: they get the deployment, and newSites returns their sites.
-func newSites(t *testing.T, l lineup, members, victims int, deploy deployment) (*network, []*site) {
+func newSites(t *testing.T, l library, members, victims int, deploy deployment) (*network, []*site) {
 	t.Helper()
 	clustersStarting <- struct{}{}
 	defer func() { <-clustersStarting }()
@@ -76,14 +58,12 @@ func newSites(t *testing.T, l lineup, members, victims int, deploy deployment) (
 	first := len(nw.hosts) - victims
 	for i, h := range nw.hosts {
 		s := newSite(h)
-		lib := []library{l.even, l.odd}[h.number%2]
 		if i >= first {
-			lib = l.victims
 			deploy(s)
 			sites = append(sites, s)
 		}
 		args := []string{"-name", h.name(), "-bind", s.bind, "-advertise", s.advertise, "-memory", strconv.Itoa(s.mebibytes)}
-		h.launch(s.inner, lib.path(os.Getenv(agentVar)), append(args, earlier...))
+		h.launch(s.inner, l.path(os.Getenv(agentVar)), append(args, earlier...))
 		earlier = append(earlier, fmt.Sprint(s.advertise, ":7946"))
 	}
 	nw.know(failTime, nw.hosts, nw.everybody())

@@ -18,35 +18,28 @@ func smallSegments(sizes string) deployment {
 // Idle connections open wherever they lead from process to process, and nowhere else. A member with
 // all its idle connections is known to be dead before a suspicion could end.
 func TestMarks(t *testing.T) {
-	all := []lineup{only(ours)}
-	if *mode == modeFull {
-		all = append(all, lineup{"ours-among-b868bd8", ours, smallMark, smallMark}, lineup{"b868bd8-among-ours", smallMark, ours, ours})
-	}
-	rows := newComparison(t, "idle connections of a member, and the time until all know of its kill", all)
+	rows := newComparison(t, "idle connections of a member, and the time until all know of its kill", []library{ours})
 	for _, c := range []struct {
-		name         string
-		quick        bool
-		deploy       deployment
-		wires, mixed int // among this library, and if one end of each idle connection is b868bd8
+		name   string
+		quick  bool
+		deploy deployment
+		wires  int
 	}{
-		{"host", false, onHost, 4, 4},
-		{"mss500", true, smallSegments("1-500"), 4, 2}, // the published rule against "SACK Panic"
-		{"mss535", true, smallSegments("1-535"), 4, 0}, // all below the default of TCP
-		{"notimestamps", false, func(s *site) { s.sysctl("ipv4/tcp_timestamps", "0") }, 4, 4},
-		{"snat", false, behindSNAT, 4, 4},
-		{"published", false, published, 2, 2},
-		{"mesh", false, meshed, 0, 0},
-		{"invisible", false, transparent(keepsAddressAndPort), 0, 0},
+		{"host", false, onHost, 4},
+		{"mss500", true, smallSegments("1-500"), 4}, // the published rule against "SACK Panic"
+		{"mss535", true, smallSegments("1-535"), 4}, // all below the default of TCP
+		{"notimestamps", false, func(s *site) { s.sysctl("ipv4/tcp_timestamps", "0") }, 4},
+		{"snat", false, behindSNAT, 4},
+		{"published", false, published, 2},
+		{"mesh", false, meshed, 0},
+		{"invisible", false, transparent(keepsAddressAndPort), 0},
 	} {
 		if *mode == modeQuick && !c.quick {
 			continue
 		}
-		rows.compare(c.name, c.name, func(t *testing.T, l lineup) string {
+		rows.compare(c.name, c.name, func(t *testing.T, l library) string {
 			nw, sites := newSites(t, l, 6, 1, c.deploy)
 			s, want := sites[0], c.wires
-			if l != only(ours) {
-				want = c.mixed
-			}
 			time.Sleep(settleTime)
 			s.awaitLastingStreams(want)
 			took := s.knownAfter(killMember(s))

@@ -3,7 +3,6 @@ package netns
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -82,10 +81,10 @@ var outages = []outage{
 	{name: "invisible-cut", what: "the same, and its router forwards nothing", deploy: transparent(keepsAddressAndPort), fault: meshRestart, lasts: time.Second},
 }
 
-// No outage makes a cluster of this library remove a healthy member. Members of the release do remove
-// it, but their clusters become whole again. The table has the counts of all lineups.
+// No outage makes a cluster of this library remove a healthy member. The table has the counts of
+// both libraries.
 func TestOutages(t *testing.T) {
-	rows := newComparison(t, "outage: how often a healthy member was removed", lineups())
+	rows := newComparison(t, "outage: how often a healthy member was removed", bothLibraries)
 	for _, o := range outages {
 		if *mode == modeQuick && !o.quick {
 			continue
@@ -96,7 +95,7 @@ func TestOutages(t *testing.T) {
 	}
 }
 
-func (o outage) run(t *testing.T, l lineup) (seen string) {
+func (o outage) run(t *testing.T, l library) (seen string) {
 	nw, sites := newSites(t, l, o.members, o.victims, o.deploy)
 	for range o.times {
 		time.Sleep(settleTime)
@@ -114,11 +113,8 @@ func (o outage) run(t *testing.T, l lineup) (seen string) {
 	if missing := len(removed) + o.members*o.members - len(nw.log.since(0, "joined", nil)); missing > 0 {
 		seen += fmt.Sprintf(", %d not back", missing)
 	}
-	switch {
-	case l == only(ours):
+	if l == ours {
 		nw.none(removed)
-	case l != only(original) && o.times == 1: // after several removals the release hides the member
-		nw.know(backTime, nw.hosts, nw.everybody())
 	}
 	return seen
 }
@@ -126,9 +122,9 @@ func (o outage) run(t *testing.T, l lineup) (seen string) {
 // The old process of a reloaded haproxy ends with its last stream, so no idle connection may lead
 // through it.
 func TestProxyReload(t *testing.T) {
-	rows := newComparison(t, "reload of haproxy: its old process", lineups())
+	rows := newComparison(t, "reload of haproxy: its old process", bothLibraries)
 	reload := func(name string, deploy deployment) {
-		rows.compare(name, name, func(t *testing.T, l lineup) string {
+		rows.compare(name, name, func(t *testing.T, l library) string {
 			nw, sites := newSites(t, l, 6, 1, deploy)
 			s := sites[0]
 			time.Sleep(settleTime)
@@ -138,7 +134,7 @@ func TestProxyReload(t *testing.T) {
 			case <-time.After(joinTime): // twice the time that an ordinary stream may last
 				seen = "stays"
 			}
-			if l == only(ours) {
+			if l == ours {
 				nw.none(nw.log.since(0, "failed", nil))
 				if seen != "ends" {
 					t.Errorf("the old process stays, with the streams to %v", s.streams(""))
@@ -153,13 +149,4 @@ func TestProxyReload(t *testing.T) {
 		reload("egress", sidecar(outbound))
 		reload("tproxy", transparent(keepsAddress))
 	}
-}
-
-// lineups returns the lineups that are compared in this mode.
-func lineups() []lineup {
-	both := []lineup{only(ours), only(original)}
-	if *mode == modeQuick {
-		return both
-	}
-	return slices.Concat(both, []lineup{only(release)}, mixedLineups)
 }

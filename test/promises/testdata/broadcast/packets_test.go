@@ -1,5 +1,5 @@
-// These tests record and replay the packets of package broadcast. They are compiled into each release and into
-// today's code, so they use only what the first release of that package has offered.
+// These tests record and replay the packets of package broadcast. They are compiled into the release and into
+// today's code, so they use only what both offer.
 package packets
 
 import (

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -28,13 +27,13 @@ type build int
 const (
 	old build = iota
 	today
-	todayOnStandby
 )
 
-// group is what both releases offer.
+// group is what both builds offer.
 type group interface {
 	Own(context.Context, string, func(context.Context, uint64) error) error
 	Leave(context.Context) error
+	SetStandby(bool)
 	Shutdown() error
 	Status() view.Status
 }
@@ -57,23 +56,18 @@ type cluster struct {
 	size    int
 	dir     string // empty without Config.Dir
 	members map[int]*member
-	log     *os.File
 
 	mu       sync.Mutex
 	turns    map[string]turn
 	stopping time.Duration
 }
 
-// run gives the scenario a group of the old release.
+// run gives the scenario a group of the release.
 func run(t *testing.T, size int, durable bool, scenario func(*cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{T: t, size: size, members: map[int]*member{}, turns: map[string]turn{}, stopping: time.Second}
 		c.network = memberlisttest.New(memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond, Jitter: time.Millisecond}})
 		t.Cleanup(c.network.Close)
-		var err error
-		c.log, err = os.Create(filepath.Join(t.TempDir(), "log"))
-		c.check(err)
-		t.Cleanup(func() { c.log.Close() })
 		if durable {
 			c.dir = t.TempDir()
 		}
@@ -93,7 +87,7 @@ func (c *cluster) check(err error) {
 }
 
 func (c *cluster) start(i int, b build) error {
-	conf, dir, log := memberlist.DefaultLANConfig(), "", slog.New(slog.NewTextHandler(c.log, nil))
+	conf, dir, log := memberlist.DefaultLANConfig(), "", slog.New(slog.DiscardHandler)
 	conf.Name = fmt.Sprint(i)
 	conf.Transport, conf.Wires, conf.LogOutput = c.network.Transport(conf.Name), 2, io.Discard
 	list, err := memberlist.Create(conf)
@@ -106,7 +100,7 @@ func (c *cluster) start(i int, b build) error {
 	if b == old {
 		m.group, err = released.Start(list, released.Config{Expect: c.size, Dir: dir, Slog: log})
 	} else {
-		m.group, err = view.Start(list, view.Config{Expect: c.size, Dir: dir, Slog: log, Standby: b == todayOnStandby})
+		m.group, err = view.Start(list, view.Config{Expect: c.size, Dir: dir, Slog: log})
 	}
 	if err != nil {
 		list.Shutdown()
@@ -192,10 +186,6 @@ func (c *cluster) roll(to build, leave bool) {
 	}
 }
 
-func (c *cluster) setStandby(i int, standby bool) {
-	c.members[i].group.(*view.Group).SetStandby(standby)
-}
-
 func TestUpgradeAndRollback(t *testing.T) {
 	for i := range 8 {
 		run(t, 3+3*(i/4), i&1 == 0, func(c *cluster) {
@@ -210,46 +200,26 @@ func TestUpgradeAndRollback(t *testing.T) {
 	}
 }
 
-func TestStandbyWaitsForTheLastOldMember(t *testing.T) {
-	for first := range 4 { // the coordinator is of either release
+func TestStandbyWorksInAMixedGroup(t *testing.T) {
+	for first := range 4 { // the coordinator is of either build
 		run(t, 4, true, func(c *cluster) {
-			a, b := first, (first+1)%4
-			c.stop(a, true)
-			c.check(c.start(a, todayOnStandby))
-			c.settle(3, a)
-			c.stop(b, true)
-			c.check(c.start(b, today))
-			c.settle(3, a)
-			c.setStandby(b, true)
-			c.settle(2, a, b)
-			for _, i := range []int{(first + 2) % 4, (first + 3) % 4} {
-				c.stop(i, true)
-				c.check(c.start(i, today))
-				time.Sleep(5 * time.Second)
-			}
-			c.settle(4, a, b)
+			renewed, kept := first, (first+1)%4
+			c.stop(renewed, true)
+			c.check(c.start(renewed, today))
+			c.members[renewed].SetStandby(true) // before it has joined the view
+			c.settle(4, renewed)
+			c.members[kept].SetStandby(true)
+			c.settle(4, renewed, kept)
 			c.stopping = 20 * time.Second
-			c.setStandby(a, false)
-			c.settle(4, b)
+			c.members[renewed].SetStandby(false)
+			c.settle(4, kept)
+			c.stopping = time.Second
+			c.roll(today, true)
+			c.stop(kept, true)
+			c.check(c.start(kept, old))
+			c.members[kept].SetStandby(true)
+			c.settle(4, kept)
+			c.roll(old, true)
 		})
 	}
-}
-
-func TestOldMemberStaysOutAfterTheSwitch(t *testing.T) {
-	run(t, 3, true, func(c *cluster) {
-		c.roll(today, true)
-		c.setStandby(1, true)
-		c.settle(3, 1)
-		c.stop(0, false)
-		if err := c.start(0, old); err == nil || !strings.Contains(err.Error(), "is from a later release") {
-			c.Fatalf("the old release opens the file with %v", err)
-		}
-		c.check(os.RemoveAll(filepath.Join(c.dir, "0")))
-		c.check(c.start(0, old))
-		time.Sleep(time.Minute)
-		c.settle(2, 0, 1)
-		if log, _ := os.ReadFile(c.log.Name()); !strings.Contains(string(log), "earlier release cannot join") || !strings.Contains(string(log), "from a later release") {
-			c.Errorf("%s", log)
-		}
-	})
 }

@@ -1,4 +1,4 @@
-// Package rollbus is run by TestBroadcastRollsFromItsFirstRelease, which supplies the package released.
+// Package rollbus is run by runBeside, which supplies the package released.
 package rollbus
 
 import (
@@ -18,7 +18,7 @@ import (
 	released "github.com/swimguard/memberlist/test/promises/testdata/rollbus/released"
 )
 
-// magic begins the packets of both releases.
+// magic begins the packets of both builds.
 const magic = "\xc1mlb"
 
 type bus interface {
@@ -33,11 +33,7 @@ type member struct {
 	malformed func() uint64
 	want      []string
 	got       sync.Map
-	lastSent  time.Time
-
-	missed      atomic.Int64
-	missedEarly atomic.Int64 // the calls of Missed for a sender in early
-	early       sync.Map     // the names from noteEarly
+	missed    atomic.Int64
 }
 
 type cluster struct {
@@ -57,18 +53,8 @@ func (c *cluster) check(err error) {
 func (c *cluster) start(name string, isOld bool) {
 	conf, m := memberlist.DefaultLANConfig(), &member{name: name}
 	conf.Name, conf.Transport, conf.LogOutput, conf.EnableCompression = name, c.network.Transport(name), io.Discard, false
-	if isOld && released.ReleaseCommit == "d042068" {
-		m.noteEarly(c.members)
-	}
-	missed := func(from string) {
-		if _, isEarly := m.early.LoadAndDelete(from); isEarly {
-			m.missedEarly.Add(1)
-		} else {
-			m.missed.Add(1)
-		}
-	}
-	receive := func(from string, msg []byte) {
-		m.forgetEarly(from)
+	missed := func(string) { m.missed.Add(1) }
+	receive := func(_ string, msg []byte) {
 		if _, twice := m.got.LoadOrStore(string(msg), true); twice {
 			c.Errorf("%s has got %s twice", name, msg)
 		}
@@ -86,7 +72,7 @@ func (c *cluster) start(name string, isOld bool) {
 	c.members = append(c.members, m)
 	_, err := m.Memberlist().Join([]string{c.members[0].Memberlist().LocalNode().Address()})
 	c.check(err)
-	time.Sleep(2 * time.Second) // the release misses what is sent before the others list the member
+	time.Sleep(2 * time.Second) // until the others list the member
 }
 
 // send sends a message, and expects it on all other members if it is accepted.
@@ -94,7 +80,6 @@ func (c *cluster) send(from *member, text string) error {
 	if err := from.Send([]byte(text)); err != nil {
 		return err
 	}
-	from.lastSent = time.Now()
 	for _, m := range c.members {
 		if m != from {
 			m.want = append(m.want, text)
@@ -136,31 +121,19 @@ func (c *cluster) replaceOldest(suffix string, isOld bool) {
 	c.start(m.name+suffix, isOld)
 }
 
-// expectIdle checks that only the digests to old neighbours go on, which never acknowledge one. Without such a pair, nothing does.
+// expectIdle checks that the members stop sending when all have all messages.
 func (c *cluster) expectIdle() {
-	const neighbours, udpDigestPause, watched = 3, 10 * time.Second, 2 * time.Minute
-	old := 0
-	for _, m := range c.members {
-		if _, isOld := m.bus.(*released.Bus); isOld {
-			old++
-		}
-	}
-	pairs := neighbours * min(old, len(c.members)-old)
-	most := int64(pairs) * int64(watched/udpDigestPause)
 	time.Sleep(30 * time.Minute)
 	before := c.packets.Load()
-	time.Sleep(watched)
-	if sent := c.packets.Load() - before; before == 0 || sent > most {
-		c.Errorf("%d packets, and then %d in an idle time; want %d at most", before, sent, most)
+	time.Sleep(2 * time.Minute)
+	if sent := c.packets.Load() - before; before == 0 || sent > 0 {
+		c.Errorf("%d packets, and then %d in an idle time; want none", before, sent)
 	}
 }
 
 func TestRolloutAndBackWithLoss(t *testing.T) {
 	const size = 10
-	for name, row := range map[string]struct {
-		suffix  string
-		onlyOld bool
-	}{"same names": {}, "new names": {suffix: "x"}, "only the release": {"x", true}} {
+	for name, suffix := range map[string]string{"same names": "", "new names": "x"} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := &cluster{T: t}
@@ -177,7 +150,7 @@ func TestRolloutAndBackWithLoss(t *testing.T) {
 					c.start(fmt.Sprint("m", i), true)
 				}
 				for i := range 2 * size {
-					c.replaceOldest(row.suffix, row.onlyOld || i >= size)
+					c.replaceOldest(suffix, i >= size)
 					if i == size/2 || i == size-1 { // mixed, and all new
 						c.expectIdle()
 					}
