@@ -99,7 +99,7 @@ func TestFile(t *testing.T) {
 		{strings.ReplaceAll(clean, "ü", "\xfc"), all},
 		{inUTF16(windows, 0), all},
 		{inUTF16(windows, 1), all},
-		{inUTF16(clean, 0), all},
+		{inUTF16(clean, 0), "[] f: the file is no text, or is in UTF-32, only partly in UTF-16, or in UTF-16 without a byte order mark; save it as UTF-8"},
 		{"\ufeffa\n\ufeffb\n", "[a b]"},
 		{"a:1,b:1, c x,y/d", "[a:1 b:1 c x,y/d]"},
 		{"a\r\n\"b\r\nc:x\r\nd", `[a d] f, line 2: "\"b" is no address: '"' cannot be part of host[:port]`},
