@@ -70,8 +70,7 @@ type Settings struct {
 	// Values has the names of the members by setting and value: Values["ProbeInterval"]["1s"].
 	Values map[string]map[string][]string `json:"values"`
 
-	// ViewHashes has the names of the members by the hash of their member list. Earlier releases do
-	// not send theirs.
+	// ViewHashes has the names of the members by the hash of their member list.
 	ViewHashes map[string][]string `json:"view_hashes,omitempty"`
 }
 

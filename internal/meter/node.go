@@ -12,8 +12,8 @@ type Sink interface {
 	AddSampleWithLabels(key []string, value float32, labels []metrics.Label)
 }
 
-// Of returns the meter of a *memberlist.Memberlist. Package memberlist sets it. Released versions
-// of module view use Of and NodeSink, so both must stay. Other code uses layer.Of.
+// Of returns the meter of a *memberlist.Memberlist. Package memberlist sets it. Module view uses
+// Of and NodeSink. The root module uses layer.Of.
 var Of func(list any) *Meter
 
 // BelongTo makes m also report to the sink of a node. It is for the meter of a transport or of a

@@ -309,9 +309,8 @@ func (c *Core) recordBrokenConn(now time.Time, m *member) {
 // broken for the neighbours to declare this node dead. The refutation goes directly to them.
 // Connections to members that have really crashed are not counted.
 //
-// A healthy node can look crashed: an undetected proxy may close its connections, and members that
-// run 0.1.0 treat even a reset as a crash. It cannot wait for the suspect message, because a
-// firewall may now reject all incoming traffic.
+// A healthy node can look crashed: an undetected proxy may close its connections. It cannot wait
+// for the suspect message, because a firewall may now reject all incoming traffic.
 //
 // If this node cannot send at that moment either, the exit of such a proxy is reported as a crash:
 // after about 0.15 s if the port refuses connections, and otherwise after 2 s. After a short outage

@@ -324,7 +324,7 @@ func TestRestartWithAnIdentity(t *testing.T) {
 	restartWithAnIdentity(t, func(*cluster) {})
 }
 
-// The former process had its Unix time as its incarnation, as in earlier releases.
+// A forged suspect message has raised the incarnation of the former process to the Unix time.
 func TestRestartBelowTheFormerIncarnation(t *testing.T) {
 	testkit.Long(t)
 	testkit.Heavy(t)

@@ -12,7 +12,6 @@ import (
 	"github.com/swimguard/memberlist"
 )
 
-// This is the test of release b44af03, with the setting added.
 func TestNegativeMembersWaitShowsOnlyDeliveredChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network memberlist.MockNetwork

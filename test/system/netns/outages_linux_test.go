@@ -3,6 +3,7 @@ package netns
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
