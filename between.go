@@ -66,8 +66,8 @@ const (
 // are lost. A member that cannot be reached is not an error: see [Path]. Errors match
 // ErrUnknownMember, ErrShutdown or the cause of ctx.
 func (m *Memberlist) Between(ctx context.Context, a, b string) (Path, error) {
-	from, errFrom := m.find(a)
-	to, errTo := m.find(b)
+	from, errFrom := m.driver.Find(a)
+	to, errTo := m.driver.Find(b)
 	if err := cmp.Or(errFrom, errTo); err != nil {
 		return Path{}, err
 	}

@@ -1,7 +1,6 @@
 package memberlist
 
 import (
-	"context"
 	"math"
 	"time"
 
@@ -76,32 +75,4 @@ func (m *Memberlist) Probes(cursor uint64) (log []Probe, next uint64) {
 		log = append(log, p)
 	}
 	return log, next
-}
-
-// PeerProbes is for layers such as package status. To measure a network path, use
-// [Memberlist.Between]; for the log of this node, use [Memberlist.Probes].
-//
-// PeerProbes reads a part of a member's probe log with one ping. want is a request from package
-// linkmap, which also decodes the answer got. peer may be this node.
-//
-// got is empty if the member runs another implementation, or is asked too often. In the second
-// case, ask again later.
-//
-// Without an ack within Config.ProbeTimeout the error is
-// a NoPingResponseError. Other errors match ErrUnknownMember, ErrShutdown or the cause of ctx.
-func (m *Memberlist) PeerProbes(ctx context.Context, peer string, want []byte) (got []byte, err error) {
-	n, err := m.find(peer)
-	if err != nil {
-		return nil, err
-	}
-	if peer == m.name {
-		room := m.config.packetRoom()
-		m.driver.Step(func(s *core.Core, now time.Time) { got = s.ReadLog(now, want, room) })
-		return got, nil
-	}
-	how, err := m.driver.Measure(ctx, func(s *core.Core, now time.Time) swim.Ticket { return s.PingFor(now, n, want) })
-	if err == nil && !how.OK {
-		err = NoPingResponseError{peer}
-	}
-	return []byte(how.Got), err
 }

@@ -135,7 +135,7 @@ func (m *Map) sortInto(n int, from, until tick, binOf func(prober, target *sourc
 	return b
 }
 
-// PairRequest returns a request for Memberlist.PeerProbes. It asks for the probes of one target
+// PairRequest returns the Want of a [Request]. It asks for the probes of one target
 // that are younger than age. Together with PairCell it describes one pair of members without a Map.
 func PairRequest(target string, age time.Duration) []byte {
 	return probelog.Request{Kind: probelog.Sample, Key: uint64(probelog.Hash(target)), MaxAge: age}.Encode()

@@ -24,7 +24,7 @@ import (
 // advertises. The logs have only probes, so the history has no suspect states or per-member
 // measurements.
 
-// Request is a ping to send with Memberlist.PeerProbes.
+// Request is a ping that asks a member for a part of its probe log.
 type Request struct {
 	Member string
 	Want   []byte

@@ -37,8 +37,8 @@ func Example() {
 
 	// Ten times a second.
 	for _, request := range m.Requests(time.Now()) {
-		got, _ := list.PeerProbes(context.Background(), request.Member, request.Want)
-		m.Handle(time.Now(), request, got) // also after an error
+		got := request.Send(context.Background(), list)
+		m.Handle(time.Now(), request, got) // also if it is empty
 	}
 
 	// Every few seconds.

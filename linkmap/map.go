@@ -5,7 +5,7 @@
 // runs one, and most programs need only that. To run one yourself:
 //
 //	SetMembers                                   whenever they change
-//	Requests ► Memberlist.PeerProbes ► Handle    ten times a second
+//	Requests ► Request.Send ► Handle             ten times a second
 //	Judge                                        every few seconds
 //
 // Then read [Map.Matrix], [Map.Series] and [Map.Findings].

@@ -50,7 +50,7 @@ func (f *follower) ask(ctx context.Context) (listed []string, err error) {
 // lookUpListed calls LookupSeeds for f.listed, and joins seeds that answer in the meantime.
 func (f *follower) lookUpListed(ctx context.Context) (isMember map[string]bool, err error) {
 	layer.Of(f.list).Joiner.JoinMeanwhile(ctx, f.meanwhile(ctx), func(ctx context.Context) {
-		isMember, err = f.list.LookupSeeds(ctx, f.listed)
+		isMember, err = layer.Of(f.list).LookupSeeds(ctx, f.listed)
 	})
 	return isMember, err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/serf/internal/core"
@@ -58,7 +59,7 @@ func (s *Serf) dial(to core.Dial) {
 		s.log.Write(logs.SerfReconnecting, to.Name, to.Addr)
 	}
 	began := time.Now()
-	err := s.list.JoinIf(s.ctx, memberlist.Address{Addr: to.Addr, Name: to.Name}, func(members []*memberlist.Node) bool { return s.mayJoin(to.Contact, members) })
+	err := layer.Of(s.list).JoinIf(s.ctx, to.Addr, to.Name, func(members []*core.Node) bool { return s.mayJoin(to.Contact, members) })
 	if err == nil {
 		s.step(func(c *core.Core, now time.Time) { c.Joined(now, began) })
 		s.log.Write(logs.SerfRejoined, to.Name, to.Addr)
@@ -71,8 +72,7 @@ func (s *Serf) dial(to core.Dial) {
 	}
 }
 
-func (s *Serf) mayJoin(to core.Contact, members []*memberlist.Node) bool {
-	table := coreNodes(members)
+func (s *Serf) mayJoin(to core.Contact, table []*core.Node) bool {
 	if found := read(s, func(c *core.Core) core.Recognition { return c.Recognize(to, table) }); found != core.OtherCluster {
 		return found == core.Recognized
 	}
@@ -130,8 +130,9 @@ func (s *Serf) yieldName() {
 	// The other node may have stopped by now, for example because this node replaces it. Read its
 	// member list, without joining, to check that it still runs.
 	there := false
-	s.list.JoinIf(s.ctx, memberlist.Address{Addr: owner, Name: s.conf.NodeName}, func(members []*memberlist.Node) bool {
-		there = slices.ContainsFunc(members, func(n *memberlist.Node) bool {
+	layer.Of(s.list).JoinIf(s.ctx, owner, s.conf.NodeName, func(members []*core.Node) bool {
+		there = slices.ContainsFunc(members, func(member *core.Node) bool {
+			n := (*memberlist.Node)(member)
 			return n.Name == s.conf.NodeName && n.Address() == owner && n.State == memberlist.StateAlive
 		})
 		return false

@@ -15,7 +15,7 @@ func TestOnlyAFailedSeedIsJoinedAmongNonMembers(t *testing.T) {
 		c.join(n, seed)
 		pass(10 * time.Second)
 		mayJoin := func(m memberlist.Node) bool {
-			return n.mayJoin(core.Contact{Name: m.Name, Addr: m.Address()}, []*memberlist.Node{&m, absentNode("stranger", 66)})
+			return n.mayJoin(core.Contact{Name: m.Name, Addr: m.Address()}, []*core.Node{(*core.Node)(&m), (*core.Node)(absentNode("stranger", 66))})
 		}
 		seedNode, otherNode := *seed.Memberlist().LocalNode(), *other.Memberlist().LocalNode()
 		c.equal("a live seed", mayJoin(seedNode), false)

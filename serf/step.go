@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/pool"
@@ -102,7 +103,7 @@ func (s *Serf) carryOut(fx *core.Effects) {
 		s.spawn(&s.dials, func() { s.dial(to) }) // if the pool is full, the core retries later
 	}
 	for _, name := range fx.Abandoned {
-		s.spawn(&s.sends, func() { s.list.ForgetMember(name) })
+		s.spawn(&s.sends, func() { layer.Of(s.list).ForgetMember(name) })
 	}
 	for _, change := range fx.Changes {
 		if change.Kind == core.KindReap && s.coordinates != nil {

@@ -88,7 +88,7 @@ func (s *Server) collect() bool {
 	links := c.links
 	for _, r := range links.Requests(now) {
 		s.loops.Go(func() {
-			got, _ := s.list.PeerProbes(s.ctx, r.Member, r.Want) // on failure, the map retries
+			got := r.Send(s.ctx, s.list)
 			answered := time.Now()
 			c.mu.Lock()
 			defer c.mu.Unlock()

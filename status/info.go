@@ -2,6 +2,7 @@ package status
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -11,7 +12,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/backport"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/internal/wait"
 )
@@ -117,9 +118,9 @@ func (s *Server) settingsOf(ctx context.Context, member string) map[string]strin
 // ask sends a request for a part of a member's probe log, and retries once if no ack comes. It
 // returns nil on failure.
 func (s *Server) ask(ctx context.Context, member string, want []byte) []byte {
-	got, err := s.list.PeerProbes(ctx, member, want)
-	if _, lost := backport.AsType[memberlist.NoPingResponseError](err); lost {
-		got, _ = s.list.PeerProbes(ctx, member, want)
+	got, err := layer.Of(s.list).PeerProbes(ctx, member, want)
+	if errors.Is(err, layer.ErrNoAck) {
+		got, _ = layer.Of(s.list).PeerProbes(ctx, member, want)
 	}
 	return got
 }

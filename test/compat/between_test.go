@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/memberlisttest"
 )
@@ -28,7 +29,7 @@ func TestBetweenUnmodifiedMembers(t *testing.T) {
 			t.Errorf("after %v: %v, %v", time.Since(began), p, err)
 		}
 		t.Log(p)
-		if got, err := we.list.PeerProbes(t.Context(), a.name(), probelog.Request{Kind: probelog.Tail}.Encode()); err != nil || len(got) > 0 {
+		if got, err := layer.Of(we.list).PeerProbes(t.Context(), a.name(), probelog.Request{Kind: probelog.Tail}.Encode()); err != nil || len(got) > 0 {
 			t.Errorf("the request for a log: %x, %v; want a bare ack", got, err)
 		}
 		medium.cut(a, b)

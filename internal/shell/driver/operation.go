@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -100,4 +101,15 @@ func (d *Driver) MeasureAll(ctx context.Context, pings []Operation, gap time.Dur
 	}
 	waits.Wait()
 	return ends, cmp.Or(errs...)
+}
+
+// Find returns the member with this name as the target of a ping, even if it is dead or has left.
+func (d *Driver) Find(name string) (*swim.Node, error) {
+	if d.life.Closing() {
+		return nil, reason.ErrShutdown
+	}
+	if n := Get(d, func(c *core.Core) *swim.Node { return c.Find(name) }); n != nil {
+		return n, nil
+	}
+	return nil, fmt.Errorf("%w: %q", swim.ErrUnknownMember, name)
 }

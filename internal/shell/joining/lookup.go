@@ -13,7 +13,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim/core"
 )
 
-// LookupSeeds looks up arguments for Join, as Memberlist.LookupSeeds describes.
+// LookupSeeds looks up arguments for Join, as layer.Node.LookupSeeds describes.
 func (j *Joiner) LookupSeeds(ctx context.Context, existing []string) (isMember map[string]bool, err error) {
 	ctx, cancel := j.life.Bind(ctx)
 	defer cancel()

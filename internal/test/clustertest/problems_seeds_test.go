@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/status"
 )
 
@@ -132,7 +133,7 @@ func TestListThatIsNotRenewedIsHistory(t *testing.T) {
 		s.must(s.lists[2].Shutdown())
 		s.list(s.addrs[:2])
 		time.Sleep(time.Minute)
-		_, err := s.lists[0].LookupSeeds(s.Context(), s.addrs)
+		_, err := layer.Of(s.lists[0]).LookupSeeds(s.Context(), s.addrs)
 		s.must(err)
 		s.staysHealthy(12*time.Minute, s.lists[0])
 	})
@@ -141,7 +142,7 @@ func TestListThatIsNotRenewedIsHistory(t *testing.T) {
 func TestListThatIsNotRenewedDoesNotHideIsolation(t *testing.T) {
 	inSite(t, 2, func(s *site) {
 		s.joinOnce(0, s.addrs[1])
-		_, err := s.lists[0].LookupSeeds(s.Context(), s.addrs)
+		_, err := layer.Of(s.lists[0]).LookupSeeds(s.Context(), s.addrs)
 		s.must(err)
 		time.Sleep(10 * time.Minute)
 		s.must(s.lists[1].Shutdown())

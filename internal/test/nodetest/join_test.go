@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
+	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
 
@@ -270,7 +272,7 @@ func TestJoinIfLooksFirst(t *testing.T) {
 		a, b := Start(t, MockConfig(&network, "a")), Start(t, MockConfig(&network, "b"))
 		join := func(name string) error {
 			defer time.Sleep(time.Minute)
-			return a.JoinIf(t.Context(), b.LocalNode().FullAddress(), func(members []*memberlist.Node) bool { return members[0].Name == name })
+			return layer.Of(a).JoinIf(t.Context(), b.LocalNode().Address(), "b", func(members []*swim.Node) bool { return members[0].Name == name })
 		}
 		if err := join("c"); !errors.Is(err, memberlist.ErrMergeRejected) || a.NumMembers()+b.NumMembers() != 2 {
 			t.Errorf("refused: %v; members %v and %v", err, a.Members(), b.Members())

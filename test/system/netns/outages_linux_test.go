@@ -3,7 +3,6 @@ package netns
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"

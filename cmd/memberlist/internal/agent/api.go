@@ -14,6 +14,7 @@ import (
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/internal/human"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/status"
 )
 
@@ -140,7 +141,7 @@ func (a *Agent) serveForget(ctx context.Context, request ForgetRequest) (_ any, 
 		a.log.Info("Force leaving node: " + name)
 		err = a.node.RemoveFailedNode(request.Member)
 	}
-	a.list.ForgetMember(request.Member) // package serf does this too, but perhaps after the response
+	layer.Of(a.list).ForgetMember(request.Member) // package serf does this too, but perhaps after the response
 	return Done{"all members are told that " + name + " has left"}, err
 }
 
