@@ -77,7 +77,7 @@ func startService(t *testing.T, network *memberlisttest.Network, name string) *s
 		s.jobEnded.Store(context.Cause(ctx))
 		return nil
 	})
-	s.page = status.New(list, status.Options{})
+	s.page = status.New(list, status.Options{Token: "secret"})
 	mux := http.NewServeMux()
 	mux.Handle("/memberlist/", s.page)
 	mux.HandleFunc("/work", func(w http.ResponseWriter, _ *http.Request) {
@@ -95,7 +95,12 @@ func startService(t *testing.T, network *memberlisttest.Network, name string) *s
 // request reads one answer to its end, and returns its status, or 0.
 func (s *service) request(path string) int {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: s.listener.Dial}}
-	answer, err := client.Get("http://localhost" + path)
+	request, err := http.NewRequest("GET", "http://localhost"+path, nil)
+	if err != nil {
+		return 0
+	}
+	request.Header.Set("Authorization", "Bearer secret")
+	answer, err := client.Do(request)
 	if err != nil {
 		return 0
 	}
