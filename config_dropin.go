@@ -15,8 +15,8 @@ func RegisterDropIn() { testprocess.DropInLinked.Store(true) }
 // A test can call it to give a member of package memberlisttest the same defaults.
 //
 // It calls [Config.HideRestarts] and sets HideSuspicions; a program can choose each of these by
-// itself. A second call does nothing, so the program can change these settings afterwards. A nil
-// Config is ignored.
+// itself. It also makes the BindAddr "localhost" mean all interfaces. A second call does nothing,
+// so the program can change these settings afterwards. A nil Config is ignored.
 func (c *Config) UseDropInDefaults() {
 	if c == nil || c.dropIn {
 		return

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/internal/layer"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 )
 
@@ -59,10 +60,12 @@ func TestMalformedCIDRAllowsNobody(t *testing.T) {
 	})
 }
 
+// The drop-in and NewNetTransport keep the meaning of hashicorp/memberlist: all interfaces.
 func TestBindAddrThatIsNoIPAddress(t *testing.T) {
 	for _, bind := range []string{"localhost", "127.0.0.1:7946", " 127.0.0.1"} {
 		c := nodetest.Loopback("a")
 		c.BindAddr = bind
+		c.UseDropInDefaults()
 		lines := nodetest.RecordLog(c)
 		if got := nodetest.Start(t, c).LocalNode().Addr.String(); got != "127.0.0.1" {
 			t.Errorf("%q: advertises %s", bind, got)
@@ -86,6 +89,30 @@ func TestBindAddrThatIsNoIPAddress(t *testing.T) {
 		tr.Shutdown()
 		if !strings.Contains(out.String(), "listens on all interfaces") {
 			t.Errorf("%q: NewNetTransport logs %q", bind, &out)
+		}
+	}
+}
+
+func TestBindAddrThatNamesLoopback(t *testing.T) {
+	for _, tt := range []struct{ bind, advertise, want string }{
+		{"localhost", "", "loopback"},
+		{"localhost:7946", "", "loopback"},
+		{"127.0.0.1:7946", "", "loopback"},
+		{" 127.0.0.1", "127.0.0.1", "loopback"},
+		{"localhost", "127.0.0.2", "all"},
+		{"[::1]:7946", "127.0.0.1", "all"},
+		{":7946", "127.0.0.1", "all"},
+	} {
+		c := nodetest.Loopback("a")
+		c.BindAddr = tt.bind
+		c.AdvertiseAddr = tt.advertise
+		lines := nodetest.RecordLog(c)
+		m := nodetest.Start(t, c)
+		if got := layer.Of(m).AdmitsAnyHost(); got != (tt.want == "all") {
+			t.Errorf("%q, advertised as %q: listens beyond loopback: %v; want it on %s", tt.bind, tt.advertise, got, tt.want)
+		}
+		if got := lines.Text(); !strings.Contains(got, "listens on "+tt.want) {
+			t.Errorf("%q, advertised as %q: the log is %q, want a warning that it listens on %s", tt.bind, tt.advertise, got, tt.want)
 		}
 	}
 }
