@@ -1,6 +1,7 @@
 package channel_test
 
 import (
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net"
@@ -78,12 +79,41 @@ func TestBacklogOfSilentMemberIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _, _ := crowd(t, 1, sink.Label)
 		for range 2 {
-			for range 4 {
+			for range 3 {
 				a.send("member-0", make([]byte, 4<<20), nil)
 			}
+			a.send("member-0", make([]byte, 4<<20), memberlist.ErrChannelFull)
 			nodetest.WantReasons(t, sink, "channel")
 			time.Sleep(4 * time.Second)
 			nodetest.WantReasons(t, sink, "channel", "channel", "channel")
 		}
 	})
+}
+
+func TestEachAcceptedMessageOfABurstArrives(t *testing.T) {
+	testkit.Slow(t)
+	for _, size := range []int{1000, 1 << 20} { // by packet and by stream
+		synctest.Test(t, func(t *testing.T) {
+			a, tap, streams := crowd(t, 2)
+			tap.Take()
+			accepted := 0
+			msg := make([]byte, size)
+			rand.Read(msg) // or compression would shrink it
+			var err error
+			for ; accepted*size < 80<<20; accepted++ { // more than any queue holds
+				err = a.Send(&memberlist.Node{Name: "member-1"}, msg)
+				if err != nil {
+					break
+				}
+			}
+			time.Sleep(2 * time.Minute)
+			arrived := int(streams.Load())
+			if size == 1000 {
+				arrived = len(tap.Take())
+			}
+			if err == nil || arrived != accepted {
+				t.Errorf("%d of %d accepted messages of %d bytes were sent, and the last error is %v; want all, and an error", arrived, accepted, size, err)
+			}
+		})
+	}
 }

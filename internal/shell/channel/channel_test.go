@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -252,9 +251,11 @@ func TestSlowReceiverThatCloses(t *testing.T) {
 		}
 		nodetest.Deliver(a.Memberlist, nodetest.PacketOf([]byte{18, 1, 1}))
 		nodetest.WantReasons(t, sink, "no channel")
-		for _, msg := range slices.Repeat([][]byte{make([]byte, 8<<20)}, 8) {
-			a.send("a", msg, nil)
+		large := make([]byte, 8<<20)
+		for range 7 {
+			a.send("a", large, nil)
 		}
+		a.send("a", large, memberlist.ErrChannelFull)
 		nodetest.WantReasons(t, sink, "channel")
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -286,8 +287,8 @@ func TestTwoLargestMessagesCanWaitForAMember(t *testing.T) {
 		start := starter(t, memberlisttest.Options{Faults: memberlisttest.Faults{Latency: time.Millisecond}}, nodetest.Quiet)
 		a := start("a").open()
 		b := start("b").open().join(a)
-		for range 3 {
-			a.send("b", make([]byte, 8<<20), nil)
+		for _, want := range []error{nil, nil, memberlist.ErrChannelFull} {
+			a.send("b", make([]byte, 8<<20), want)
 		}
 		time.Sleep(time.Minute)
 		if len(b.got) != 2 {
