@@ -36,7 +36,10 @@ func TestSubcommandsReachAProcess(t *testing.T) {
 
 	token, _ := os.ReadFile("token")
 	token = bytes.TrimSpace(token)
-	for line, want := range map[string]int{"members -agent URL": exitOK, "event x -agent URL": exitFailed, "event x -agent URL/#token=" + string(token): exitOK} {
+	for line, want := range map[string]int{
+		"members -agent URL": exitFailed, "members -agent URL/#token=" + string(token): exitOK,
+		"event x -agent URL": exitFailed, "event x -agent URL/#token=" + string(token): exitOK,
+	} {
 		if status, _, errOut := runCaptured(strings.Fields(strings.Replace(line, "URL", "http://"+address, 1))...); status != want {
 			t.Errorf("%s: status %d, want %d: %s", line, status, want, errOut)
 		}
