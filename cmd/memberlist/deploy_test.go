@@ -168,14 +168,22 @@ func TestAgentAcceptsTheArgumentsOfTheManifest(t *testing.T) {
 func TestAgentAcceptsTheArgumentsOfTheDockerPage(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFiles(t, ".", map[string]string{"keys": testKeys[0]})
-	for _, args := range captures(t, `^    .* agent( -.*)`, shipped(t, "docs/docker.md")) {
-		(&cluster{t: t}).check("agent -print-config"+args+" -bind 127.0.0.1:0", exitOK, "join")
+	page := strings.ReplaceAll(shipped(t, "docs/docker.md"), "\\\n", "")
+	for _, line := range captures(t, `^    (docker run .* agent -.*)`, page) {
+		docker, args, _ := strings.Cut(line, " agent ")
+		t.Run("", func(t *testing.T) {
+			if strings.Contains(docker, "-e MEMBERLIST_KEY ") {
+				t.Setenv("MEMBERLIST_KEY", testKeys[0])
+			}
+			(&cluster{t: t}).check("agent -print-config "+args+" -bind 192.0.2.1", exitOK, "join")
+		})
 	}
 }
 
 func TestAgentAcceptsTheArgumentsOfTheComposeFile(t *testing.T) {
 	args := captures(t, `command: agent( [^#\n]*)`, shipped(t, "deploy/compose.yml"))[0]
-	(&cluster{t: t}).check("agent -print-config -bind 127.0.0.1:0"+args, exitOK, "join")
+	t.Setenv(captures(t, `^ +(MEMBERLIST_\w+):`, shipped(t, "deploy/compose.yml"))[0], testKeys[0])
+	(&cluster{t: t}).check("agent -print-config -bind 192.0.2.1"+args, exitOK, "join")
 }
 
 func TestDockerAcceptsTheNamesOfTheDockerPage(t *testing.T) {

@@ -61,7 +61,7 @@ func TestAgentsMoveToRequiredCertificates(t *testing.T) {
 		} {
 			c.check("agent -print-config -name a "+flags, exitUsage, want)
 		}
-		c.check("agent -print-config -identity new.identity", exitOK)
+		c.check("agent -print-config -bind 127.0.0.1:0 -identity new.identity", exitOK)
 		c.check("agent -print-config -identity new.identity -certificate "+forB, exitUsage, "new.identity is missing, and -certificate fits no other key")
 		if _, err := os.Stat("new.identity"); err == nil {
 			t.Error("an agent that has not started has made a key")

@@ -82,7 +82,7 @@ func (h *host) spawn(name string, args ...string) *process {
 // spawnAgent returns when the agent listens.
 func (h *host) spawnAgent(flags ...string) *process {
 	h.net.t.Helper()
-	p := h.spawn(os.Getenv(agentVar), append([]string{"agent", "-name", h.name(), "-json"}, flags...)...)
+	p := h.spawn(os.Getenv(agentVar), append([]string{"agent", "-name", h.name(), "-json", "-plaintext", "send"}, flags...)...)
 	p.await(`"started"`, 1)
 	return p
 }
@@ -150,7 +150,7 @@ func publicAddressIsNamed(_ *testing.T, nw *network) {
 	for _, c := range []struct{ addr, options, bind string }{{"2fff::7", "nodad", "0.0.0.0"}, {"198.20.0.7", "", "0.0.0.0"}, {"198.20.0.7", "", "::"}} {
 		h.run("ip addr flush dev eth0")
 		h.run("ip addr add " + c.addr + " dev eth0 " + c.options)
-		p := h.spawn(os.Getenv(agentVar), "agent", "-bind", net.JoinHostPort(c.bind, "0"))
+		p := h.spawn(os.Getenv(agentVar), "agent", "-plaintext", "send", "-bind", net.JoinHostPort(c.bind, "0"))
 		for _, text := range []string{"no private IP address found", c.addr, "-advertise"} {
 			p.await(text, 1)
 		}
@@ -234,7 +234,7 @@ func (h *host) serveNames(hosts string) {
 func (h *host) joinByName(server *host, name string) *process {
 	conf := writeTemporary(h.net.t, "nameserver "+ip4(server.number)+"\nsearch svc.test\noptions ndots:5\n")
 	return h.spawn("unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/resolv.conf && exec "$@"`, conf,
-		os.Getenv(agentVar), "agent", "-name", h.name(), "-json", "-log", "debug", "-bind", ip4(h.number), "-join", name)
+		os.Getenv(agentVar), "agent", "-name", h.name(), "-json", "-log", "debug", "-plaintext", "send", "-bind", ip4(h.number), "-join", name)
 }
 
 func writeTemporary(t *testing.T, text string) string {

@@ -76,7 +76,7 @@ func (l *eventLog) since(mark int, kind string, names []string, but ...*host) (f
 // start runs an agent on the host.
 func (h *host) start(flags ...string) *agent {
 	h.net.t.Helper()
-	args := append([]string{"agent", "-name", h.name(), "-json", "-log", "info"}, flags...)
+	args := append([]string{"agent", "-name", h.name(), "-json", "-log", "info", "-plaintext", "send"}, flags...)
 	return h.launch(h.ns, os.Getenv(agentVar), args)
 }
 
