@@ -18,7 +18,7 @@ func TestAgentAnswersOnItsRPCListener(t *testing.T) {
 		t.Skip("no sockets")
 	}
 	addr := fmt.Sprint("127.0.0.1:", testkit.FreePort(t))
-	o, err := Load(strings.Fields("-bind 127.0.0.1:0 -socket off -serf-rpc "+addr), environment{}.lookup)
+	o, err := Load(strings.Fields("-bind 127.0.0.1:0 -socket off -serf-rpc-key k -serf-rpc "+addr), environment{}.lookup)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,8 @@ func TestSerfsFlagsAndKeysGiveTheSameSettings(t *testing.T) {
 		{"-retry-join a -retry-interval 2s -retry-max 3 -replay", `"retry_join": ["a"], "retry_interval": "2s", "retry_max_attempts": 3, "replay_on_join": true`,
 			"join=a replay=true retry-interval=2s retry-max=3"},
 		{"-snapshot s -rejoin -tags-file t", `"snapshot_path": "s", "rejoin_after_leave": true, "tags_file": "t"`, "rejoin=true snapshot=s tags-file=t"},
-		{"-rpc-addr localhost:1 -broadcast-timeout 2s", `"rpc_addr": "localhost:1", "broadcast_timeout": "2s"`, "leave-timeout=2s serf-rpc=localhost:1"},
+		{"-rpc-addr localhost:1 -serf-rpc-key k -broadcast-timeout 2s", `"rpc_addr": "localhost:1", "rpc_auth": "k", "broadcast_timeout": "2s"`,
+			"leave-timeout=2s serf-rpc=localhost:1 serf-rpc-key=(hidden)"},
 		{"-discover= -mdns-disable-ipv4=false", `"discover": "", "mdns": {"interface": "", "disable_ipv4": false}, "MsgpackUseNewTimeFormat": true`, ""},
 	} {
 		file := writeIn(t, ".", "c.json", "{"+tc.keys+"}")
@@ -80,7 +81,7 @@ func TestNameSerfDecidesWhatContradicts(t *testing.T) {
 		"-join a":                   {"join=a", "start-join=a"},
 		"-tag a=1 -tag a=2":         {"given twice", "tag=a=2"},
 		"-tag a=1 -tags-file t":     {"tag=a=1 tags-file=t", "-tags-file excludes -tag"},
-		"-rpc-addr 0.0.0.0:1":       {"must be a loopback address", "serf-rpc=0.0.0.0:1"},
+		"-rpc-addr 0.0.0.0:1":       {"needs -serf-rpc-key-file", "serf-rpc=0.0.0.0:1"},
 		"-config-dir empty -role x": {"has no file", "tag=role=x"},
 		"-node= -role x":            {"-name is empty", "tag=role=x"},
 		"-encrypt= -role x":         {"-key is empty", "tag=role=x"},
