@@ -23,7 +23,7 @@ func TestSubcommandsReachAProcess(t *testing.T) {
 	os.WriteFile("agent.json", []byte("{}"), 0o600)
 	const webhook = "http://127.0.0.1:1/secret-path"
 	address := "127.0.0.1:" + strconv.Itoa(testkit.FreePort(t))
-	a := launchMember(t, "a1", "-profile=lan", "-config=agent.json", "-key", testKeys[0], "-http", address, "-token-file=token", "-on=trouble="+webhook)
+	a := launchMember(t, "a1", "-profile=lan", "-config=agent.json", "-key", testKeys[0], "-http", address, "-token-file=token", "-map=on-demand", "-on=trouble="+webhook)
 	c := &cluster{t: t}
 	c.check("members", exitOK, "1 member:")
 	for name, flag := range map[string]string{"a2": "-restart-tolerance=0", "a3": "-restart-tolerance=5s"} {

@@ -75,7 +75,7 @@ func TestFlagsOfHandlersAndRPCShowNoSecret(t *testing.T) {
 
 func TestAgentWarnsOfLikelyMistakes(t *testing.T) {
 	withTerminals(t, func(t *testing.T, open openFunc) {
-		open("a", "-on trouble=true").shows("with -map always")
+		open("a", "-on trouble=true -map on-demand").shows("with -map always")
 		open("b", "-tag zone=a,rack=1").shows("its own -tag")
 		open("c", "-on true -on sh:/gone").shows("handler #2: /gone: no such file")
 	})
