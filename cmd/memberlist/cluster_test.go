@@ -64,6 +64,13 @@ func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
 	})
 }
 
+// withEmptyCluster is like withCluster, but starts no agent. The first one gets 10.0.0.1.
+func withEmptyCluster(t *testing.T, test func(c *cluster)) {
+	t.Chdir(t.TempDir())
+	t.Setenv("MEMBERLIST_AGENT", "http://a")
+	synctest.Test(t, func(t *testing.T) { test(newCluster(t, 20*time.Millisecond)) })
+}
+
 // start starts an agent with the key file NAME.keys. It writes that file only if the file is missing.
 func (c *cluster) start(name string, flags ...string) {
 	keys := name + ".keys"

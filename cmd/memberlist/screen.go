@@ -32,13 +32,18 @@ func (w *checkedWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// unchecked returns the writer inside a checkedWriter, and any other writer as it is.
+func unchecked(w io.Writer) io.Writer {
+	if checked, ok := w.(*checkedWriter); ok {
+		return checked.Writer
+	}
+	return w
+}
+
 // isTerminal reports whether w is a terminal on which lines can be redrawn.
 func isTerminal(w io.Writer) bool {
-	if checked, ok := w.(*checkedWriter); ok {
-		w = checked.Writer
-	}
 	term := os.Getenv("TERM")
-	return term != "" && term != "dumb" && display.IsDevice(w)
+	return term != "" && term != "dumb" && display.IsDevice(unchecked(w))
 }
 
 // measured returns a round trip as text, or noValue if it is zero.
