@@ -142,6 +142,9 @@ func (a *Agent) serveForget(ctx context.Context, request ForgetRequest) (_ any, 
 		err = a.node.RemoveFailedNode(request.Member)
 	}
 	layer.Of(a.list).ForgetMember(request.Member) // package serf does this too, but perhaps after the response
+	if a.checkJoined(ctx) != nil {
+		return Done{name + " is forgotten by this member only, because it has not joined its seeds; repeat this when it has"}, err
+	}
 	return Done{"all members are told that " + name + " has left"}, err
 }
 

@@ -159,6 +159,9 @@ func (c *client) query(r request) (any, error) {
 	} else if r.Timeout > maxQueryTimeout {
 		return nil, fmt.Errorf("a query waits for %s at most", human.Duration(maxQueryTimeout))
 	}
+	if err := c.checkJoined(); err != nil {
+		return nil, err
+	}
 	return c.open(r, func(s *stream) error {
 		q, err := c.Node.Query(r.Name, r.Payload, &serf.QueryParam{
 			FilterNodes: r.FilterNodes, FilterTags: r.FilterTags, RequestAck: r.RequestAck, RelayFactor: r.RelayFactor, Timeout: r.Timeout,
