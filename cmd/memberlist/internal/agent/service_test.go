@@ -54,7 +54,7 @@ func TestOwnPaths(t *testing.T) {
 		a.answers(`POST /v1/agent/event {"topic":"x","members":["a"]}`, 400, "goes to all")
 		a.answers(`POST /v1/agent/event {"topic":"x","payload_base64":"/wA="}`, 200, "1 member")
 		a.shows("event     x  base64:/wA=")
-		open("c", "-key "+strings.Repeat("0a", 16)).answers(`POST /v1/agent/keys {"action":"install","key":"`+strings.Repeat("0b", 16)+`"}`, 200, "a restart undoes")
+		open("c", "-key "+strings.Repeat("0a", 16)).answers(`POST /v1/agent/keys {"action":"install","force":true,"key":"`+strings.Repeat("0b", 16)+`"}`, 200, "a restart undoes")
 	})
 }
 
