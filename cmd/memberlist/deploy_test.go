@@ -4,9 +4,7 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"errors"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -106,10 +104,7 @@ func TestUnitRestartsAnAgentWhoseHostIsNotReady(t *testing.T) {
 	if !strings.Contains(shipped(t, "deploy/memberlist.service"), "\nStartLimitIntervalSec=0\n") {
 		t.Error("the unit may give up")
 	}
-	defer func(r *net.Resolver) { net.DefaultResolver = r }(net.DefaultResolver)
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		return nil, syscall.ENETUNREACH
-	}}
+	withoutDNS(t)
 	t.Chdir(t.TempDir())
 	for want, lines := range map[int][]string{
 		exitFailed: {

@@ -44,7 +44,7 @@ func TestMembersFilters(t *testing.T) {
 		{args: "-names -status suspect", out: "db1"},
 		{args: "-names -status=failed|left -format text", out: "old web10"},
 		{args: "-names -status ali"},
-		{args: "-status (", errText: `-status "(": error parsing regexp`, status: exitUsage},
+		{args: "-status (", errText: `-status: error parsing regexp`, status: exitUsage},
 		{args: "-name a)(b", errText: "error parsing regexp", status: exitUsage},
 		{args: "-format=json -name old", out: `{ "members": [ { "name": "old", "addr": "[::1]:7946", "port": 7946, "tags": {}, "status": "left" } ] }`},
 		{args: "-format=json -name none -expect 1", out: `{ "members": null }`, errText: "0 of 1", status: exitNo},

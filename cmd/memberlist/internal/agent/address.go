@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -21,13 +22,13 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 	if o.bind != "" {
 		c.BindAddr, c.BindPort, err = splitAddress(o.bind, c.BindAddr, c.BindPort)
 		if err != nil {
-			return fmt.Errorf("-bind %q: %w", o.bind, err)
+			return fmt.Errorf("-bind: %w", err)
 		}
 	}
 	if o.serf.iface != "" {
 		c.BindAddr, err = addressOn(o.serf.iface, c.BindAddr)
 		if err != nil {
-			return fmt.Errorf("-iface %q: %w", o.serf.iface, hostError{err})
+			return fmt.Errorf("-iface: %w", hostError{err})
 		}
 	}
 	c.AdvertisePort = c.BindPort
@@ -37,7 +38,7 @@ func (o *Options) addresses(c *memberlist.Config) (err error) {
 	if o.advertise != "" {
 		c.AdvertiseAddr, c.AdvertisePort, err = splitAddress(o.advertise, "", defaultPort)
 		if err != nil {
-			return fmt.Errorf("-advertise %q: %w", o.advertise, err)
+			return fmt.Errorf("-advertise: %w", err)
 		}
 		if c.AdvertiseAddr == "" || net.ParseIP(c.AdvertiseAddr).IsUnspecified() {
 			// Accept this address when invoked as serf, because Serf's help gives 0.0.0.0 as the
@@ -61,6 +62,8 @@ func checkAdvertised(c *memberlist.Config, advertised net.IP) error {
 	return nil
 }
 
+var errPort = errors.New("the port must be a number from 0 to 65535")
+
 // splitAddress parses host, host:port, [ip]:port or :port, and returns an IP address. host and port
 // are the defaults for a missing part.
 func splitAddress(text, host string, port int) (string, int, error) {
@@ -78,7 +81,7 @@ func splitAddress(text, host string, port int) (string, int, error) {
 	}
 	n, err := strconv.ParseUint(p, 10, 16)
 	if err != nil {
-		return "", 0, fmt.Errorf("%q is not a port, 0 to 65535", p)
+		return "", 0, errPort
 	}
 	return host, int(n), nil
 }
@@ -92,13 +95,13 @@ func lookUp(host string) (netip.Addr, error) {
 	if ip, err := resolve.ParseIP(host); err == nil {
 		return ip, nil
 	} else if !hostName.MatchString(host) {
-		return ip, fmt.Errorf("%q is not an IP address or a host name; write ip:port, such as 10.0.0.1:7946", host)
+		return ip, errors.New("that is not an IP address or a host name; write ip:port, such as 10.0.0.1:7946")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	ips, err := resolve.LookupNetIP(ctx, "ip", host)
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("%q is not an IP address, and %w", host, err)
+		return netip.Addr{}, fmt.Errorf("that is not an IP address, and %w", err)
 	}
 	return preferred(ips), nil
 }

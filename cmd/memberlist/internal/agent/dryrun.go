@@ -79,7 +79,7 @@ func (r dryRun) ports() error {
 		if err != nil { // the flag is not given
 			continue
 		} else if _, err := net.LookupPort("tcp", port); err != nil {
-			return fmt.Errorf("-%s %q: %q is not a port, 0 to 65535", l.flag, l.addr, port)
+			return fmt.Errorf("-%s: %w", l.flag, errPort)
 		}
 		if err := tryPort(l.addr, l.flag == "bind"); err != nil && l.flag == "bind" {
 			r.wouldFail(bindError(err))

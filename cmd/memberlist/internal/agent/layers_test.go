@@ -64,8 +64,8 @@ func TestWrongFilesAreNamed(t *testing.T) {
 		``:                     "x.json, line 1: unexpected end",
 		`[]`:                   "must hold one JSON object",
 		`{"name": ["a", "b"]}`: "name takes one value",
-		`{"history": 5}`:       `x.json: -history "5": must be a time`,
-		`{"map": "on"}`:        `x.json: -map "on": must be`,
+		`{"history": 5}`:       `x.json: -history: must be a time`,
+		`{"map": "on"}`:        `x.json: -map: must be`,
 		`{"config": "y"}`:      "cannot be set in a file",
 	} {
 		if _, _, err := parseAgent(t, "-config", writeIn(t, t.TempDir(), "x.json", text)); err == nil || !strings.Contains(err.Error(), want) {

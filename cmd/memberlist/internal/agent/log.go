@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -24,7 +25,7 @@ func parseLevel(text string) (slog.Level, error) {
 		"err": slog.LevelError, "error": slog.LevelError, "off": levelOff,
 	}[strings.ToLower(text)]
 	if !ok && level.UnmarshalText([]byte(text)) != nil {
-		return 0, fmt.Errorf("-log %.40q: must be debug, info, warn, error or off", text)
+		return 0, errors.New("-log: must be debug, info, warn, error or off")
 	}
 	return level, nil
 }

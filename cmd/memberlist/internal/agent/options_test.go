@@ -35,9 +35,9 @@ func TestSplitAddress(t *testing.T) {
 		{"localhost", "127.0.0.1", 7946, ""},
 		{"localhost:80", "127.0.0.1", 80, ""},
 		{"10.0.0.256", "", 0, "is not an IP address or a host name"},
-		{"10.0.0.1:http", "", 0, `"http" is not a port`},
-		{"10.0.0.1:65536", "", 0, `"65536" is not a port`},
-		{"10.0.0.1:-1", "", 0, `"-1" is not a port`},
+		{"10.0.0.1:http", "", 0, "the port must be"},
+		{"10.0.0.1:65536", "", 0, "the port must be"},
+		{"10.0.0.1:-1", "", 0, "the port must be"},
 	} {
 		host, port, err := splitAddress(tc.text, "0.0.0.0", 7946)
 		if host != tc.host || port != tc.port {

@@ -186,3 +186,13 @@ func TestLockedAgentKeepsANewKeyFromAThief(t *testing.T) {
 		locked.answers("POST /v1/agent/keys", 200, ": append it to the key files")
 	})
 }
+
+func TestFailedReloadLogsNoMisplacedKey(t *testing.T) {
+	inFolderWith(t, map[string]string{"a.json": `{}`})
+	withTerminals(t, func(t *testing.T, open openFunc) {
+		a := open("a", "-config a.json")
+		writeIn(t, ".", "a.json", `{"`+strings.Repeat("0a", 16)+`": "key"}`)
+		a.hangUp <- os.Interrupt
+		a.shows("reloading has failed", `unknown key \"(hidden)\"`)
+	})
+}

@@ -88,7 +88,7 @@ func TestNameSerfDecidesWhatContradicts(t *testing.T) {
 		"-discover x":               {"no mDNS; name some members with -retry-join", "no mDNS"},
 		"-snapshot none/s":          {"make that directory", "make that directory"},
 		"-tags-file empty":          {"not a regular file", "not a regular file"},
-		"-iface none":               {`-iface "none"`, `-iface "none"`},
+		"-iface none":               {`-iface: `, `-iface: `},
 		"-snapshto s":               {"the nearest is -snapshot", "the nearest is -snapshot"},
 
 		"-rejoin true":                    {`unexpected argument "true"`, "rejoin=true"},

@@ -3,6 +3,7 @@ package agent
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/swimguard/memberlist/internal/usertext"
@@ -36,6 +37,21 @@ func checkStray(position int, word string) error {
 	word = usertext.Value(word)
 	if keyFlag.MatchString("-"+word) || usertext.LooksLikeKey(word) || strings.HasSuffix(word, ".json") {
 		return fmt.Errorf("argument %d looks like a key or its flag, or like a file of settings, but belongs to no flag; a flag begins with a plain dash, and stands before --", position)
+	}
+	return nil
+}
+
+// checkMisplacedKeys refuses a key in base64 as the value of a flag whose errors quote only a part
+// of the value, in which the key could not be recognised and hidden.
+func (o *Options) checkMisplacedKeys() error {
+	isKey := func(text string) bool {
+		key, _, isPadded := strings.Cut(text, "=")
+		return isPadded && !strings.Contains(key, " ") && usertext.LooksLikeKey(key)
+	}
+	for flag, values := range map[string][]string{"on": o.on.texts, "socket": {o.socket}, "snapshot": {o.serf.conf.SnapshotPath}} {
+		if slices.ContainsFunc(values, isKey) {
+			return fmt.Errorf("-%s: that looks like a key, which belongs into the file of -key-file", flag)
+		}
 	}
 	return nil
 }

@@ -215,7 +215,7 @@ func groupID(name string) (int, error) {
 	}
 	gid, err := strconv.ParseUint(name, 10, 31)
 	if err != nil {
-		return 0, hostError{fmt.Errorf("-socket-group %q: this host has no such group", name)}
+		return 0, hostError{errors.New("-socket-group: this host has no such group")}
 	}
 	return int(gid), nil
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"net"
@@ -43,13 +44,13 @@ func (o *telemetryOptions) check() error {
 			_, err = net.LookupPort("", port)
 		}
 		if addr != "" && (err != nil || port == "") {
-			return fmt.Errorf("-%s %q: must be host:port, such as 127.0.0.1:8125", flag, addr)
+			return fmt.Errorf("-%s: must be host:port, such as 127.0.0.1:8125", flag)
 		}
 	}
 	if !o.syslog {
 		return nil
 	} else if o.facilityNumber() < 0 {
-		return fmt.Errorf("-syslog-facility %q: must be a name such as DAEMON, USER or LOCAL0 to LOCAL7", o.facility)
+		return errors.New("-syslog-facility: must be a name such as DAEMON, USER or LOCAL0 to LOCAL7")
 	}
 	w, err := dialSyslog(o.facilityNumber(), "")
 	if err != nil {
