@@ -148,8 +148,10 @@ func TestSubcommandsWithEitherAgent(t *testing.T) {
 	for name, ourAgent := range map[string]bool{"serf": false, "ours": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			keys := filepath.Join(t.TempDir(), "keys")
+			must(t, os.WriteFile(keys, []byte(`["`+oldKey+`"]`), 0o600))
 			// With the profile wan, the commands for keys wait longest for the agent's answer.
-			a := startEither(t, ourAgent, "a", map[string]any{"encrypt_key": oldKey, "profile": "wan", "broadcast_timeout": "1m", "role": "web", "event_handlers": []string{"query:echo=cat"}})
+			a := startEither(t, ourAgent, "a", map[string]any{"keyring_file": keys, "profile": "wan", "broadcast_timeout": "1m", "role": "web", "event_handlers": []string{"query:echo=cat"}})
 			for _, line := range []string{"event a", "force-leave a", "info", "join a", "keys -list", "keys -use x", "leave", "members", "monitor", "query a", "reachability", "rtt a", "tags -set a=b"} {
 				sameOutcome(t, a.rpc, strings.Replace(line+" ", " ", " -rpc-auth= ", 1))
 			}
@@ -177,4 +179,15 @@ func TestSubcommandsWithEitherAgent(t *testing.T) {
 			receive(t, a.ended)
 		})
 	}
+}
+
+// Without a key file our agent adds a warning to its reply, which Serf's command does not print.
+func TestKeysWarnsOfAChangeThatIsNotSaved(t *testing.T) {
+	t.Parallel()
+	const line = "keys -install BBBBBBBBBBBBBBBBBBBBBA=="
+	const done = "==> Installing key on all members...\n==> Successfully installed key!\n"
+	a := startEither(t, true, "a", map[string]any{"encrypt_key": "AAAAAAAAAAAAAAAAAAAAAA==", "profile": "wan"})
+	theirs, ours := bothCallers(t, a.rpc)
+	theirs.expect(line, done)
+	ours.expect(line, done+"warning:  a  this agent has no -keyring-file, so a restart undoes the change of keys\n")
 }

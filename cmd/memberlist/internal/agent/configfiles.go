@@ -139,6 +139,21 @@ func unreadIn(dir string) (names []string) {
 	return names
 }
 
+// warnOfUnreadFiles warns of each file *.conf in a directory of -config, unless a flag names it. It
+// may hold the key that the user means to encrypt with.
+func (o *Options) warnOfUnreadFiles() {
+	named := slices.Concat(o.configFiles, o.secretFiles())
+	for _, dir := range o.configPaths {
+		for _, name := range unreadIn(dir) {
+			path := filepath.Join(dir, name)
+			isNamed := func(other string) bool { return isSameFile(path, other) }
+			if filepath.Ext(name) == ".conf" && !slices.ContainsFunc(named, isNamed) {
+				o.warnf("%s is not read, because its name does not end with .json", path)
+			}
+		}
+	}
+}
+
 // readObject returns the JSON object in a file, with the types of usertext.JSON.
 func readObject(path string) (map[string]any, error) {
 	text, err := usertext.ReadFile(path)

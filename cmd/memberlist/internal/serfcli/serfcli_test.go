@@ -168,3 +168,11 @@ func TestOnlyADeviceIsSparedControlCharacters(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpOfQuerySaysThatATagMatchesInPart(t *testing.T) {
+	var out strings.Builder
+	Run([]string{"query", "-h"}, &out, &out, nil)
+	if want := "role=web matches webcache"; !strings.Contains(out.String(), want) {
+		t.Errorf("the help lacks %q:\n%s", want, &out)
+	}
+}
