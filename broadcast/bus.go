@@ -51,6 +51,7 @@ type Bus struct {
 	core    core
 	writes  writes
 	backlog backlog
+	refuses bool // Shutdown sends the last messages, and Send fails
 }
 
 // Stats are the counters of a Bus. Sent, Received, Repaired, Missed, Refused, Queued and Backlog
@@ -146,6 +147,9 @@ func (b *Bus) Send(msg []byte) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.refuses {
+		return memberlist.ErrShutdown
+	}
 	if !b.core.send(time.Now(), msg) {
 		wake(b.counted)
 		return ErrQueueFull
@@ -157,6 +161,14 @@ func (b *Bus) Send(msg []byte) error {
 // isShutDown reports whether Shutdown was called. It does not use b.ended, which is closed only
 // shortly after Shutdown returns.
 func (b *Bus) isShutDown() bool { return layer.Of(b.list).IsShutDown() }
+
+// drainHasBegun reports whether Shutdown was called, even if it still delivers the last messages.
+// Unlike isShutDown, it may be called before Create has returned.
+func (b *Bus) drainHasBegun() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.list != nil && layer.Of(b.list).DrainHasBegun()
+}
 
 // Stats returns the counters.
 func (b *Bus) Stats() Stats {

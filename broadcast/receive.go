@@ -54,7 +54,11 @@ func (d delegate) TakeMessage(msg []byte) (held layer.Held, taken bool) {
 	if !ours || len(records) > 2*maxPacket {
 		return 0, false
 	}
-	return d.bus.enqueue(d.bus.handle(records), (*backlog).hold), true
+	messages := d.bus.handle(records)
+	if len(messages) == 0 || d.bus.drainHasBegun() {
+		return 0, true
+	}
+	return d.bus.enqueue(messages, (*backlog).hold), true
 }
 
 // Release implements layer.PacketLayer. It delivers only one message, so that the program's direct

@@ -24,10 +24,10 @@ func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 // either direction or one of the two nodes is paused, or with [Faults.StreamLoss].
 // A timeout of zero means no timeout; a negative one has already passed.
 //
-// The error is a *net.OpError. It wraps syscall.ECONNREFUSED if no node has the address
-// or the node's accept queue is full, os.ErrDeadlineExceeded after the timeout, and
-// net.ErrClosed if this transport has been shut down. An address that cannot be parsed
-// is an error too.
+// The error is a *net.OpError. It wraps syscall.ECONNREFUSED if no node has the address, the node
+// is shutting down after Leave, or its accept queue is full. It wraps os.ErrDeadlineExceeded after
+// the timeout, and net.ErrClosed if this transport has been shut down. An address that cannot be
+// parsed is an error too.
 func (t *Transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	to, err := parseAddr(a.Addr)
 	if err != nil {
@@ -114,11 +114,11 @@ func (t *Transport) travel(ctx context.Context, l *link, deadline time.Time) err
 }
 
 // connect creates a stream to the node at the address to, and puts the far end into that node's
-// accept queue. It returns false if no node is there or the queue is full. Network.mu is held.
+// accept queue. It returns false if no node accepts or the queue is full. Network.mu is held.
 func (t *Transport) connect(to netip.AddrPort) (*conn, bool) {
 	n := t.network
 	server := n.live[to]
-	if server == nil || t.closed {
+	if server == nil || server.refuses || t.closed {
 		return nil, false
 	}
 	port := firstEphemeral + n.ports%(1<<16-firstEphemeral)

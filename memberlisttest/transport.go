@@ -2,6 +2,7 @@ package memberlisttest
 
 import (
 	"container/heap"
+	"context"
 	"net"
 	"net/netip"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/swimguard/memberlist"
 	"github.com/swimguard/memberlist/internal/resolve"
+	"github.com/swimguard/memberlist/internal/sockets"
 	"github.com/swimguard/memberlist/internal/testprocess"
 )
 
@@ -18,6 +20,7 @@ import (
 // methods may be called from any goroutine.
 type Transport struct {
 	nodes // the Memberlist and layers that run on this transport, for Cluster.Kill to stop
+	refuser
 
 	network *Network
 	name    string
@@ -34,20 +37,32 @@ type Transport struct {
 	outbox []parcel    // packets that were written while the node was paused
 	host   *Host       // nil until needed
 	closed bool
+
+	refuses bool // dials to this node fail, because it is shutting down
 }
 
-type nodes = testprocess.Process
+type (
+	nodes   = testprocess.Process
+	refuser = sockets.Refuser
+)
 
 var _ memberlist.NodeAwareTransport = (*Transport)(nil)
 
 func newTransport(n *Network, name string, addr netip.AddrPort) *Transport {
-	return &Transport{
+	t := &Transport{
 		network: n,
 		name:    name,
 		addr:    addr,
 		packets: make(chan *memberlist.Packet, n.inbox),
 		streams: make(chan net.Conn, acceptBacklog),
 	}
+	t.refuser = func(context.Context) bool {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		t.refuses = true
+		return true
+	}
+	return t
 }
 
 // Name returns the name that was given to [Network.Transport].
@@ -167,6 +182,7 @@ func (t *Transport) shut(now time.Time) {
 		return
 	}
 	t.closed = true
+	testprocess.Exit(&t.nodes)
 	n := t.network
 	delete(n.live, t.addr)
 	if t.timer != nil {

@@ -23,7 +23,7 @@ var (
 	errTLS   = errors.New("the other end uses TLS, and this node does not")
 )
 
-// acceptLoop accepts and serves connections until Shutdown closes the Listener.
+// acceptLoop accepts and serves connections until the Listener is closed.
 func (t *Transport) acceptLoop() {
 	var backoff wait.Backoff
 	for {
@@ -32,7 +32,7 @@ func (t *Transport) acceptLoop() {
 		case err == nil:
 			backoff.Reset()
 			t.start(nc)
-		case t.hub.Running.Err() != nil || errors.Is(err, net.ErrClosed):
+		case t.hub.Running.Err() != nil || t.refusing.Load() || errors.Is(err, net.ErrClosed):
 			return
 		default:
 			t.hub.Log().Write(logs.AcceptFailed, err)

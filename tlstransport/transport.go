@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -23,13 +25,19 @@ import (
 // The first packet on a new connection waits three round trips, so about two pings an hour to each
 // member look slow.
 type Transport struct {
+	refuser
+
 	conf   Config
 	hub    *hub.Hub
 	server *tls.Config    // nil if Plain
 	bound  netip.AddrPort // invalid without a Listener
 
-	oldDown chan struct{} // closed when Old has shut down
+	refusing      atomic.Bool   // the refuser has closed the Listener
+	closeListener func() error  // may be called twice, and without a Listener
+	oldDown       chan struct{} // closed when Old has shut down
 }
+
+type refuser = sockets.Refuser
 
 var _ memberlist.NodeAwareTransport = (*Transport)(nil)
 
@@ -58,7 +66,14 @@ func New(conf Config) (*Transport, error) {
 		t.server = trust.Server()
 	}
 	t.hub = hub.New(trust, t.dial)
+	t.refuser = func(ctx context.Context) bool {
+		t.refusing.Store(true)
+		t.closeListener() // Shutdown reports the error
+		return t.hub.RefuseStreams(ctx)
+	}
+	t.closeListener = func() error { return nil }
 	if conf.Listener != nil {
+		t.closeListener = sync.OnceValue(conf.Listener.Close)
 		t.bound = sockets.Zoned(hub.AddrPort(conf.Listener.Addr()))
 		t.hub.Go(t.acceptLoop)
 	}
@@ -162,10 +177,8 @@ func (t *Transport) dial(ctx context.Context, addr string, conf *tls.Config) (ne
 // Shutdown closes the Listener, Old and all connections. Before that it waits up to half a second
 // for the packets that are under way. It may be called more than once.
 func (t *Transport) Shutdown() error {
-	return t.hub.Shutdown(func() (err error) {
-		if t.conf.Listener != nil {
-			err = t.conf.Listener.Close()
-		}
+	return t.hub.Shutdown(func() error {
+		err := t.closeListener()
 		if t.conf.Old != nil {
 			err = errors.Join(err, t.conf.Old.Shutdown())
 		}

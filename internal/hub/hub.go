@@ -76,6 +76,7 @@ type Hub struct {
 	inbound inboundConns
 
 	stop       context.CancelFunc
+	offering   wait.Gate // inbound streams, from the answer to their hello until Guest.Leave
 	closing    atomic.Bool
 	goroutines wait.Gate
 	done       chan struct{}
@@ -198,6 +199,11 @@ func (h *Hub) Offer(ctx context.Context, stream net.Conn) {
 		stream.Close()
 	}
 }
+
+// RefuseStreams makes the handshakes of inbound streams fail from now on, so that their dialers get
+// an error. It reports whether the library has taken the accepted streams before ctx ends. It may
+// be called once.
+func (h *Hub) RefuseStreams(ctx context.Context) bool { return h.offering.Drain(ctx) }
 
 // Go runs f on a new goroutine. Shutdown waits for it, so f must return when Running ends. Once
 // Shutdown is waiting, Go returns false and does not call f.

@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -32,6 +33,8 @@ type Guest struct {
 	timer  *time.Timer
 	set    *connSet       // the set that holds g; inboundConns.mu guards it
 	source netip.AddrPort // source of its packets: remote's host and the port in the hello
+
+	isOffering atomic.Bool // g is counted in Hub.offering
 }
 
 // Arrive registers a new inbound connection, which has HandshakeTimeout to finish its handshake.
@@ -66,6 +69,9 @@ func (g *Guest) Leave() {
 	g.cancel(nil)
 	g.timer.Stop()
 	g.hub.inbound.move(g, nil)
+	if g.isOffering.Swap(false) {
+		g.hub.offering.Leave()
+	}
 }
 
 // Fail counts and logs a handshake that has failed with err.
@@ -106,6 +112,12 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 	if err := context.Cause(g.Context); err != nil {
 		g.Fail(err)
 		return 0, false
+	}
+	if hello.Kind == KindStream {
+		if !h.offering.Enter() {
+			return 0, false
+		}
+		g.isOffering.Store(true)
 	}
 	return hello.Kind, writeHeader(conn, answer{accepted, h.process, seconds(valid)}, "") == nil
 }

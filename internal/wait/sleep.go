@@ -14,6 +14,17 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
+// Until polls condition every millisecond, and reports whether it has become true before ctx ends.
+// It is for short and rare waits.
+func Until(ctx context.Context, condition func() bool) bool {
+	for !condition() {
+		if !Sleep(ctx, time.Millisecond) {
+			return false
+		}
+	}
+	return true
+}
+
 // Backoff is the delay after a failed accept or read. It doubles from 5 ms up to 1 s, so that a
 // persistent error, such as too many open files, does not keep a CPU busy.
 type Backoff struct{ delay time.Duration }
