@@ -48,17 +48,13 @@ func (c *cache) invalidate(key string) error {
 }
 
 func (c *cache) stop(drain func(context.Context) error) error {
-	within := func(limit time.Duration, step func(context.Context) error) error {
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
-		defer cancel()
-		return step(ctx)
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
 	list := c.bus.Memberlist()
 	return errors.Join(
-		list.Leave(5*time.Second),          // peers stop sending work here
-		within(15*time.Second, drain),      // requests in flight finish, and may still send
-		within(5*time.Second, c.bus.Flush), // only with package broadcast
-		list.Shutdown(),                    // the gossip port closes
+		list.Leave(5*time.Second), // peers stop sending work here
+		drain(ctx),                // requests in flight finish, and may still send
+		list.Shutdown(),           // the last broadcasts go out, and the gossip port closes
 	)
 }
 
