@@ -50,6 +50,7 @@ func (r *Runner) run(handler Handler, event *Event, settings Settings) (output [
 	}
 	if timeout > 0 { // the timeout begins now, so a slow start does not shorten it
 		defer time.AfterFunc(timeout, cancel).Stop()
+		defer context.AfterFunc(r.overdue, func() { killGroup(cmd.Process, time.Time{}) })()
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- children.wait(cmd) }() // ends with the script

@@ -81,10 +81,17 @@ func TestTimeoutEndsAScript(t *testing.T) {
 	r.finish(0, 1, 0, "stopped after")
 }
 
-func TestWholeGroupGetsTermAndThenKill(t *testing.T) {
+func TestWholeGroupGetsTermAndThenKill(t *testing.T) { termAndKill(t, time.Second) }
+
+func TestCloseDoesNotWaitForTheWholeGraceTime(t *testing.T) {
+	testkit.Slow(t)
+	termAndKill(t, time.Hour)
+}
+
+func termAndKill(t *testing.T, grace time.Duration) {
 	// The child survives TERM, and has the pipe open for as long as it lives.
 	r := scriptRig(t, `sh:(trap 'echo TERM' TERM; sleep 600 & echo; wait; sleep 600) >pipe 2>/dev/null & wait`)
-	r.grace = time.Second
+	r.grace = grace
 	syscall.Mkfifo("pipe", 0o600)
 	r.send(serf.UserEvent{})
 	pipe, err := os.Open("pipe")
@@ -94,7 +101,7 @@ func TestWholeGroupGetsTermAndThenKill(t *testing.T) {
 	defer pipe.Close()
 	pipe.SetDeadline(time.Now().Add(time.Minute))
 	pipe.Read(make([]byte, 1))
-	r.Close(0)
+	go r.Close(0)
 	said, err := io.ReadAll(pipe)
 	r.equal("the child", fmt.Sprint(string(said), err), "TERM\n<nil>")
 }
