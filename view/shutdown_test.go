@@ -20,20 +20,19 @@ import (
 )
 
 // shutdown is the order of docs/guide.md, which quotes it.
-func shutdown(list *memberlist.Memberlist, group *view.Group, server *http.Server, page *status.Server, bus *broadcast.Bus) error {
+func shutdown(list *memberlist.Memberlist, group *view.Group, server *http.Server, page *status.Server) error {
 	server.RegisterOnShutdown(page.Close) // or step 4 waits for clients such as "memberlist watch"
-	within := func(limit time.Duration, step func(context.Context) error) error {
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
+	finishRequests := func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 		defer cancel()
-		return step(ctx)
+		return server.Shutdown(ctx)
 	}
 	return errors.Join(
-		group.Leave(context.Background()),       // 1. jobs finish, and move to other members
-		group.Shutdown(),                        // 2. the group releases its Dir
-		list.Leave(5*time.Second),               // 3. seeds.Ready fails, and peers stop sending work here
-		within(15*time.Second, server.Shutdown), // 4. requests in flight finish, and may still broadcast
-		within(5*time.Second, bus.Flush),        // 5. the last broadcasts go out
-		list.Shutdown(),                         // 6. the gossip port closes
+		group.Leave(context.Background()), // 1. jobs finish, and move to other members
+		group.Shutdown(),                  // 2. the group releases its Dir
+		list.Leave(5*time.Second),         // 3. seeds.Ready fails, and peers stop sending work here
+		finishRequests(),                  // 4. requests in flight finish, and may still broadcast
+		list.Shutdown(),                   // 5. the last messages are delivered, and the gossip port closes
 	)
 }
 
@@ -129,7 +128,7 @@ func TestShutdownOfTheGuideLosesNothing(t *testing.T) {
 		events := make(chan int)
 		go func() { events <- leader.request("/memberlist/v1/events") }()
 		synctest.Wait()
-		if err := shutdown(leader.bus.Memberlist(), leader.group, leader.server, leader.page, leader.bus); err != nil {
+		if err := shutdown(leader.bus.Memberlist(), leader.group, leader.server, leader.page); err != nil {
 			t.Error(err)
 		}
 		if got := <-events; got != http.StatusOK {
