@@ -148,6 +148,14 @@ func (h Handler) NeedsMap() bool {
 	return slices.Contains(h.filter, "trouble") || slices.Contains(h.filter, "recovered")
 }
 
+// NeedsSerf reports whether all events of h's filter come only from package serf.
+func (h Handler) NeedsSerf() bool {
+	return !slices.ContainsFunc(h.filter, func(element string) bool {
+		kind, _, _ := strings.Cut(element, ":")
+		return kind != "user" && kind != "query" && kind != "member-reap"
+	})
+}
+
 // String returns the filter and the program's name. It leaves out the URL and the arguments, which
 // may hold secrets.
 func (h Handler) String() string {
