@@ -310,3 +310,12 @@ func TestSlowSuccessIsRememberedLongerButNoResultOverAMinute(t *testing.T) {
 	h.send(1)
 	h.want("a minute later", fate{dials: 1})
 }
+
+func TestFurtherTCPPacketKeepsTheHeldPackets(t *testing.T) {
+	h := newHolder(t, nil)
+	h.relayToB()
+	h.want("a ping", fate{dials: 1})
+	h.ObserveTCPPacket()
+	h.dialEnds(time.Millisecond, true)
+	h.want("the dial connects", fate{sent: 1})
+}
