@@ -290,7 +290,7 @@ func TestSignsOfLifeEndASilence(t *testing.T) {
 	}
 }
 
-func TestSlowSuccessIsRememberedLongerButNoResultOverAMinute(t *testing.T) {
+func TestSlowSuccessIsRememberedLongerButNoTimeoutOver8Seconds(t *testing.T) {
 	h := newHolder(t, nil)
 	h.relayToB()
 	h.want("the first packet", fate{dials: 1})
@@ -305,10 +305,10 @@ func TestSlowSuccessIsRememberedLongerButNoResultOverAMinute(t *testing.T) {
 	h.want("later", fate{dials: 1})
 	h.dialEnds(2*time.Minute, false)
 	h.want("the dial ignores its timeout", fate{dropped: 1})
-	h.now = h.now.Add(time.Minute)
+	h.now = h.now.Add(8 * time.Second)
 	h.hearC()
 	h.send(1)
-	h.want("a minute later", fate{dials: 1})
+	h.want("8 s later", fate{dials: 1})
 }
 
 func TestFurtherTCPPacketKeepsTheHeldPackets(t *testing.T) {

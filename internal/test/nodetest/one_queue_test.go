@@ -196,6 +196,18 @@ func TestShortCutSplitsNoPairOnATransportWithOneQueue(t *testing.T) {
 	}
 }
 
+// Network.Partition lets dials time out, but loses packets without a stall, as a transport with a
+// connection for each member does.
+func TestShortSplitRemovesNobodyWithTheDefaultTCPTimeout(t *testing.T) {
+	onOneQueueWith(t, 6, memberlist.DefaultLANConfig().TCPTimeout, func(c *queueCluster) {
+		c.network.Partition([]string{"n0", "n1", "n2"})
+		time.Sleep(21 * time.Second)
+		c.network.Heal()
+		time.Sleep(2 * time.Minute)
+		c.wantLeaves("")
+	})
+}
+
 func TestDialKeepsNoMemberAliveWithoutTCPPings(t *testing.T) {
 	onOneQueue(t, 4, func(c *queueCluster) {
 		c.network.SetLink("n1", memberlisttest.Any, memberlisttest.Faults{Loss: 1})
