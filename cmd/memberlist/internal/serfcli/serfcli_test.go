@@ -40,7 +40,7 @@ func scriptedAgent(t *testing.T, script replies) string {
 				Command string
 				Seq     uint64
 			}
-			if in.Decode(&header) != nil || !slices.Contains([]string{"members", "list-keys"}, header.Command) && in.Decode(new(fields)) != nil {
+			if in.Decode(&header) != nil || !slices.Contains([]string{"members", "list-keys", "stats"}, header.Command) && in.Decode(new(fields)) != nil {
 				return
 			}
 			steps, scripted := script[header.Command]
