@@ -37,6 +37,13 @@ func TestFormatOfAWebhook(t *testing.T) {
 		"https://hooks.slack.com/triggers/T/x":     "json /triggers/T/x",
 		"https://discord.com/api/v10/webhooks/1/x": "discord /api/v10/webhooks/1/x",
 		"trouble=discord:http://h/?wait=true":      "discord /",
+
+		"https://canary.discord.com/api/webhooks/1/x":      "discord /api/webhooks/1/x",
+		"https://ptb.discordapp.com/api/webhooks/1/x":      "discord /api/webhooks/1/x",
+		"https://discord.com/api/webhooks/1/x/slack":       "discord /api/webhooks/1/x",
+		"https://discord.com/api/webhooks/1/x/slack/":      "discord /api/webhooks/1/x",
+		"slack:https://discord.com/api/webhooks/1/x/slack": "slack /api/webhooks/1/x/slack",
+		"https://notdiscord.com/api/webhooks/1/x":          "json /api/webhooks/1/x",
 	} {
 		if h, err := Parse(text); err != nil || h.webhook.format+" "+h.webhook.url.Path != want {
 			t.Errorf("%s: got %+v, %v, want %s", text, h.webhook, err, want)
