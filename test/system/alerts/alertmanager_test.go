@@ -20,13 +20,7 @@ import (
 func TestMain(m *testing.M) { program.Main(m) }
 
 func TestFailedMemberFiresAndIsResolved(t *testing.T) {
-	manager, err := exec.LookPath("prometheus-alertmanager") // its name in Debian
-	if err != nil {
-		manager, err = exec.LookPath("alertmanager")
-		if err != nil {
-			t.Skip(err)
-		}
-	}
+	manager := findAlertmanager(t)
 	address := func() string { return fmt.Sprint("127.0.0.1:", testkit.FreePort(t)) }
 	dir, web, seed, page := t.TempDir(), address(), address(), address()
 	config := filepath.Join(dir, "alertmanager.yml")

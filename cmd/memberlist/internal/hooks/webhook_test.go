@@ -313,3 +313,18 @@ func TestAlertsFireForAsLongAsTheirFaultsLast(t *testing.T) {
 		after(alertLease, "[]", false)
 	})
 }
+
+// An Alertmanager that restarts forgets an end that it has not reported yet.
+func TestEndOfAnAlertIsRepeatedForItsLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, "member-failed=alertmanager:http://h")
+		r.sendMember(serf.EventMemberFailed, "a")
+		time.Sleep(time.Second)
+		r.sendMember(serf.EventMemberJoin, "a")
+		ended := time.Now()
+		time.Sleep(time.Hour)
+		r.finish(2, 0, 0, "")
+		last := r.posts["h"][len(r.posts["h"])-1]
+		r.equal("the time from the end to the last request", last.at.Sub(ended), alertLease)
+	})
+}
