@@ -44,22 +44,29 @@ func approachLimits(rng *rand.Rand, day *scenario.Case) {
 func limitsOf(day *scenario.Case) []time.Duration {
 	w := &world{day: day}
 	conf := w.profile()
-	p := swim.LAN()
-	p.ProbeInterval = conf.ProbeInterval
-	p.SuspicionMult = conf.SuspicionMult
-	p.SuspicionMaxMult = conf.SuspicionMaxTimeoutMult
-	_, shortestSuspicion, longestSuspicion := p.SuspicionTimes(day.Nodes)
+	shortestSuspicion, longestSuspicion := w.suspicionTimes()
 	reaping := conf.GossipToTheDeadTime
 	limits := []time.Duration{
 		reaping, reaping, reaping, reaping, // the most rules depend on it
 		shortestSuspicion, longestSuspicion, shortestSuspicion + reaping,
-		p.FlapHold, w.lease(), pushPullInterval(conf.PushPullInterval, day.Nodes),
+		swim.LAN().FlapHold, w.lease(), pushPullInterval(conf.PushPullInterval, day.Nodes),
 	}
 	if day.Nodes <= smallDay { // saves CPU time
 		const tombstoneTime = 10 * time.Minute
 		limits = append(limits, reaping+tombstoneTime)
 	}
 	return limits
+}
+
+// suspicionTimes returns the shortest and the longest suspicion timeout with the day's settings.
+func (w *world) suspicionTimes() (shortest, longest time.Duration) {
+	conf := w.profile()
+	p := swim.LAN()
+	p.ProbeInterval = conf.ProbeInterval
+	p.SuspicionMult = conf.SuspicionMult
+	p.SuspicionMaxMult = conf.SuspicionMaxTimeoutMult
+	_, shortest, longest = p.SuspicionTimes(w.day.Nodes)
+	return shortest, longest
 }
 
 // pushPullInterval adds one interval for each doubling beyond 32 members.
