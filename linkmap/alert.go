@@ -60,10 +60,11 @@ func (m *Map) Judge(now time.Time) (alerts []Alert) {
 func (m *Map) track(now time.Time, f *Finding) {
 	f.ID = f.id()
 	a := cmp.Or(m.alerts[f.ID], &alert{Finding: *f, first: now})
-	if a.Since.Before(f.Since) {
+	if f.Symptom != Down && a.Symptom != Down && a.Since.Before(f.Since) {
 		f.Since = a.Since // the fault's first probes have left the window
 	}
-	if f.Symptom == Down && (a.Symptom == Down || a.Loss >= cutLoss) {
+	sameOutage := a.Symptom == Down && !f.Since.After(a.last)
+	if f.Symptom == Down && (sameOutage || a.Loss >= cutLoss) {
 		// Dead members are not probed, so keep the last known direction.
 		f.Direction = cmp.Or(f.Direction, a.Direction)
 	}

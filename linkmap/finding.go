@@ -81,8 +81,8 @@ func names(places []Place) string {
 	return human.Names(all)
 }
 
-// sentence returns the text for Finding.Text. It does not say why a member gives no answer, because
-// a frozen process, a dead host and a cut link look the same.
+// sentence returns the text for Finding.Text. Except after a crash, it does not say why a member
+// gives no answer, because a frozen process, a dead host and a cut link look the same.
 func (m *Map) sentence(f *Finding) string {
 	where := names(f.Where)
 	other := names(f.Other)
@@ -99,8 +99,13 @@ func (m *Map) sentence(f *Finding) string {
 	case other != "":
 		subject = "the link between " + where + " and " + other
 	}
+	crashed := f.Symptom == Down && m.allCrashed(f.failed)
 	text := ""
 	switch {
+	case crashed && len(f.failed) == 1:
+		return "member " + human.Names(f.failed) + " is down: its process has ended, not its machine"
+	case crashed:
+		return "members " + human.Names(f.failed) + " are down: their processes have ended, not their machines"
 	case f.Kind == Split && f.Symptom == Down:
 		text = "the cluster may be split: " + where + " do not answer " + other
 	case f.Kind == Split:
@@ -111,8 +116,6 @@ func (m *Map) sentence(f *Finding) string {
 		text = subject + " gets no answer from any other member"
 	case f.Symptom == Down && len(f.Where) > 1:
 		text = fmt.Sprintf("%d hosts do not answer: %s", len(f.Where), where)
-	case f.Symptom == Down && f.Kind == Host && m.byName[f.Where[0].Member].Crashed:
-		return "member " + where + " is down: its process has ended, not its machine"
 	case f.Symptom == Down:
 		text = subject + " does not answer"
 	case f.Symptom == Slow:
