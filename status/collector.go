@@ -51,6 +51,14 @@ func (c *collector) latest() judgement {
 // Findings returns what is broken. It is empty unless the map is being collected: see MapAlways.
 func (s *Server) Findings() []linkmap.Finding { return slices.Clone(s.collector.latest().findings) }
 
+// findingsAt returns what was broken at a past time, as far as the map was collected then.
+func (c *collector) findingsAt(t time.Time) []linkmap.Finding {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	findings, _ := c.past.at(t)
+	return findings
+}
+
 // signal wakes the goroutine that reads c, and never blocks. c must have a buffer of one.
 func signal(c chan<- struct{}) {
 	select {
@@ -194,7 +202,8 @@ func (s *Server) readMap(ctx context.Context, age, timeout time.Duration, read f
 			return false
 		}
 		s.judgeLocked(now, waited)
-		read(c.links, Report{Findings: append([]linkmap.Finding{}, c.links.Findings()...), Coverage: coverage})
+		findings := append([]linkmap.Finding{}, c.links.Findings()...)
+		read(c.links, Report{Findings: findings, Coverage: coverage, FailuresSince: s.members.knownSince(now)})
 		return true
 	}
 	for waited := false; !try(waited); waited = true {

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"math"
 	"net/http"
 	"slices"
@@ -26,6 +27,24 @@ type Report struct {
 	// Unjudged says that the findings of a past time were asked for, and that the map was not
 	// collected then.
 	Unjudged bool `json:"unjudged,omitempty"`
+
+	// FailuresSince is the time since which this node knows of failures: when the Server first saw
+	// another member, but at most a day ago. It is zero until then.
+	FailuresSince time.Time `json:"failures_since,omitzero"`
+
+	// Ended is the finding whose ID the parameter ended names. It is nil if that finding still
+	// lasts, or if the Server has no record of it.
+	Ended *EndedFinding `json:"ended,omitempty"`
+}
+
+// EndedFinding is a finding as the map last reported it.
+type EndedFinding struct {
+	linkmap.Finding
+	LastSeen time.Time `json:"last_seen"`
+
+	// Until is when the map no longer found it. It is zero if the map was not collected right after
+	// LastSeen.
+	Until time.Time `json:"until,omitzero"`
 }
 
 // Map is the latency or the loss between all places. Its lists have a cell for each pair, row by
@@ -76,7 +95,7 @@ const (
 	fewMembers = 16
 )
 
-// serveFindings is GET /v1/findings?at=TIME&wait=3s.
+// serveFindings is GET /v1/findings?at=TIME&ended=ID&wait=3s.
 func (s *Server) serveFindings(r *http.Request) (report any, err error) {
 	p := httpapi.ParamsOf(r)
 	at := p.Time("at", time.Time{})
@@ -88,6 +107,9 @@ func (s *Server) serveFindings(r *http.Request) (report any, err error) {
 		found.History, found.MoreHistory = links.Reach(time.Now())
 		if !at.IsZero() {
 			found.Findings, found.Unjudged = s.collector.past.at(at)
+		}
+		if p.Has("ended") {
+			found.Ended = s.collector.past.ended(p.Get("ended"), cmp.Or(at, time.Now()))
 		}
 		report = found
 	})
@@ -129,6 +151,9 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 	var err error
 	read := func(links *linkmap.Map, found Report) {
 		answer.Report = found
+		if params.Has("at") {
+			answer.Findings, answer.Unjudged = s.collector.past.at(view.Until)
+		}
 		// Report coverage only for the time range shown, although compute has waited for
 		// leastHistory.
 		answer.Coverage = links.Coverage(time.Now(), shown)
@@ -244,5 +269,9 @@ func (s *Server) serveHistory(r *http.Request) (any, error) {
 	}
 	var series []linkmap.Slot
 	read := func(links *linkmap.Map, _ Report) { series = links.Series(from, to, begin, until, slots) }
-	return s.compute(r, time.Since(begin), wait, read, func(*http.Request) (any, error) { return series, nil })
+	return s.compute(r, time.Since(begin), wait, read, func(*http.Request) (any, error) {
+		s.members.markOutages(from, begin, series)
+		s.members.markOutages(to, begin, series)
+		return series, nil
+	})
 }

@@ -36,6 +36,9 @@ type period struct {
 	findings    []linkmap.Finding
 }
 
+// lastsUntil reports whether the findings of p are still valid at t, unless a later period has begun.
+func (p period) lastsUntil(t time.Time) bool { return t.Sub(p.until) < judgedFor }
+
 func (p *pastFindings) add(now time.Time, findings []linkmap.Finding) {
 	findings = slices.Clone(findings)
 	for i, f := range findings {
@@ -43,7 +46,8 @@ func (p *pastFindings) add(now time.Time, findings []linkmap.Finding) {
 	}
 	sameFault := func(a, b linkmap.Finding) bool { return a.ID == b.ID && a.Symptom == b.Symptom }
 	if n := len(*p); n > 0 {
-		if last := &(*p)[n-1]; now.Sub(last.from) < time.Minute && slices.EqualFunc(last.findings, findings, sameFault) {
+		last := &(*p)[n-1]
+		if now.Sub(last.from) < time.Minute && last.lastsUntil(now) && slices.EqualFunc(last.findings, findings, sameFault) {
 			last.until, last.findings = now, findings
 			return
 		}
@@ -72,9 +76,34 @@ func (p *pastFindings) trim() {
 func (p pastFindings) at(t time.Time) (findings []linkmap.Finding, unjudged bool) {
 	findings = []linkmap.Finding{}
 	for _, then := range slices.Backward(p) {
-		if !then.from.After(t) && t.Sub(then.until) < judgedFor {
+		if !then.from.After(t) && then.lastsUntil(t) {
 			return append(findings, then.findings...), false
 		}
 	}
 	return findings, true
+}
+
+// ended returns the last record of the finding with this ID up to time t. It returns nil if there is
+// none, or if the finding still lasted at t.
+func (p pastFindings) ended(id string, t time.Time) *EndedFinding {
+	var next time.Time // when the following period began, unless that is after t
+	for _, then := range slices.Backward(p) {
+		if then.from.After(t) {
+			continue
+		}
+		i := slices.IndexFunc(then.findings, func(f linkmap.Finding) bool { return f.ID == id })
+		if i < 0 {
+			next = then.from
+			continue
+		}
+		if next.IsZero() && then.lastsUntil(t) {
+			return nil
+		}
+		found := &EndedFinding{Finding: then.findings[i], LastSeen: then.until}
+		if then.lastsUntil(next) {
+			found.Until = next
+		}
+		return found
+	}
+	return nil
 }

@@ -51,3 +51,12 @@ func TestPastFindingsAboutManyLostMembersLastADay(t *testing.T) {
 		}
 	}
 }
+
+func TestPastFindingsKeepAShortGap(t *testing.T) {
+	var past pastFindings
+	past.add(time.Unix(0, 0), nil)
+	past.add(time.Unix(50, 0), nil)
+	if _, unjudged := past.at(time.Unix(40, 0)); !unjudged {
+		t.Error("the map was judged at 0 s and 50 s, and 40 s counts as judged; want unjudged")
+	}
+}

@@ -1,0 +1,130 @@
+package status_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swimguard/memberlist"
+	"github.com/swimguard/memberlist/linkmap"
+	"github.com/swimguard/memberlist/status"
+)
+
+func readUnguarded[T any](t *testing.T, s *status.Server, path string) (value T) {
+	t.Helper()
+	w := httptest.NewRecorder()
+	s.Unguarded().ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+	if w.Code != http.StatusOK || json.Unmarshal(w.Body.Bytes(), &value) != nil {
+		t.Fatalf("GET %s: status %d, body %s; want 200 and a %T as JSON", path, w.Code, w.Body, value)
+	}
+	return value
+}
+
+func atParam(t time.Time) string { return "&at=" + t.UTC().Format(time.RFC3339Nano) }
+
+// outage stops the members for two minutes, and then lets them run for two minutes. It returns when
+// they were started again.
+func (c *racks) outage(names ...string) time.Time {
+	for _, name := range names {
+		c.nodes[name].Shutdown()
+	}
+	time.Sleep(2 * time.Minute)
+	back := time.Now()
+	for _, name := range names {
+		c.start(name, func(*memberlist.Config) {})
+	}
+	time.Sleep(2 * time.Minute)
+	return back
+}
+
+func TestReportSaysSinceWhenFailuresAreKnown(t *testing.T) {
+	inRacks(t, status.Options{}, func(t *testing.T, c *racks) {
+		want := time.Now().Add(-2 * time.Minute)
+		for _, path := range []string{"/v1/findings", "/v1/map"} {
+			if got := readUnguarded[status.Report](t, c.server, path).FailuresSince; !got.Equal(want) {
+				t.Errorf("%s: failures are known since %v, want the server's start at %v", path, got, want)
+			}
+		}
+	})
+}
+
+func TestExplanationOfAPastTime(t *testing.T) {
+	inRacks(t, status.Options{Map: status.MapAlways}, func(t *testing.T, c *racks) {
+		before := time.Now()
+		during := c.outage("b2").Add(-time.Second)
+		then := readUnguarded[status.Explanation](t, c.server, "/v1/explain?member=b2"+atParam(during))
+		if then.State != "failed" || then.Cause == "" || then.Probes != 0 || len(then.Findings) != 1 {
+			t.Errorf("during the outage: %+v; want failed, with a cause and a finding, and without measurements", then)
+		}
+		if n := len(then.Evidence); n == 0 || then.Evidence[n-1].At.After(during) {
+			t.Errorf("the evidence at %v is %v; want some, and none that is later", during, then.Evidence)
+		}
+
+		c.nodes["b2"].Shutdown()
+		time.Sleep(time.Minute)
+		then = readUnguarded[status.Explanation](t, c.server, "/v1/explain?member=b2"+atParam(before))
+		if then.State != "alive" || then.Cause != "" || len(then.Evidence)+len(then.Findings) != 0 {
+			t.Errorf("before both outages: %+v; want alive, and nothing else", then)
+		}
+	})
+}
+
+func TestFindingThatHasEnded(t *testing.T) {
+	inRacks(t, status.Options{Map: status.MapAlways}, func(t *testing.T, c *racks) {
+		before := time.Now()
+		back := c.outage("b2")
+		const path = "/v1/findings?ended=host+b2"
+		got := readUnguarded[status.Report](t, c.server, path).Ended
+		if got == nil || !strings.Contains(got.Text, "b2") || got.Until.Sub(back).Abs() > 2*time.Second || !got.LastSeen.Before(got.Until) {
+			t.Errorf("the ended finding is %+v; want one about b2 that was last seen before its end at about %v", got, back)
+		}
+		for _, at := range []time.Time{before, back.Add(-time.Second)} {
+			if got := readUnguarded[status.Report](t, c.server, path+atParam(at)).Ended; got != nil {
+				t.Errorf("at %v the ended finding is %+v; want none before %v", at, got, back)
+			}
+		}
+	})
+}
+
+func TestTimeWithoutViewersIsUnknown(t *testing.T) {
+	inRacks(t, status.Options{}, func(t *testing.T, c *racks) {
+		c.nodes["b2"].Shutdown()
+		time.Sleep(time.Minute)
+		readUnguarded[status.Report](t, c.server, "/v1/findings")
+		time.Sleep(2 * time.Minute)
+		c.start("b2", func(*memberlist.Config) {})
+		time.Sleep(time.Minute)
+		if got := readUnguarded[status.Report](t, c.server, "/v1/findings?ended=host+b2").Ended; got == nil || !got.Until.IsZero() {
+			t.Errorf("a finding that has ended while nobody looked: %+v; want it, without the time of its end", got)
+		}
+	})
+}
+
+func TestHistoryShowsAnOutageWithoutProbes(t *testing.T) {
+	inRacks(t, status.Options{Map: status.MapAlways}, func(t *testing.T, c *racks) {
+		c.outage("b1", "b2", "b3", "c1")
+		for ends, want := range map[string]string{
+			"from_group=a&to_group=b": ".xxx.",
+			"from_group=b&to_group=a": ".xxx.",
+			"from=a1&to=c1":           ".xxx.",
+			"from_group=a&to_group=c": ".....",
+		} {
+			// The first slot ends 10 s before the outage, and the fourth has its last 10 s.
+			path := "/v1/history?since=5m&slots=5&" + ends + atParam(time.Now().Add(-10*time.Second))
+			got := ""
+			for _, slot := range readUnguarded[[]linkmap.Slot](t, c.server, path) {
+				if slot.Unreachable {
+					got += "x"
+				} else {
+					got += "."
+				}
+			}
+			if got != want {
+				t.Errorf("%s: the unreachable slots are %s, want %s", ends, got, want)
+			}
+		}
+	})
+}
