@@ -203,7 +203,7 @@ func (s *Server) readMap(ctx context.Context, age, timeout time.Duration, read f
 		}
 		s.judgeLocked(now, waited)
 		findings := append([]linkmap.Finding{}, c.links.Findings()...)
-		read(c.links, Report{Findings: findings, Coverage: coverage, FailuresSince: s.members.knownSince(now)})
+		read(c.links, Report{Findings: findings, Coverage: coverage, FailuresSince: s.members.knownSince()})
 		return true
 	}
 	for waited := false; !try(waited); waited = true {

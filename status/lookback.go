@@ -14,12 +14,9 @@ import (
 // This file answers questions about the past from the members' records.
 
 // knownSince returns Report.FailuresSince.
-func (m *members) knownSince(now time.Time) time.Time {
+func (m *members) knownSince() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.met.IsZero() && now.Sub(m.met) > goneFor {
-		return now.Add(-goneFor)
-	}
 	return m.met
 }
 

@@ -28,8 +28,8 @@ type Report struct {
 	// collected then.
 	Unjudged bool `json:"unjudged,omitempty"`
 
-	// FailuresSince is the time since which this node knows of failures: when the Server first saw
-	// another member, but at most a day ago. It is zero until then.
+	// FailuresSince is when the Server first saw another member, or zero. It does not know of
+	// members that failed earlier.
 	FailuresSince time.Time `json:"failures_since,omitzero"`
 
 	// Ended is the finding whose ID the parameter ended names. It is nil if that finding still
