@@ -1,5 +1,6 @@
 // Requests to the member. A hidden tab makes none but those of title.ts, so that the member stops collecting.
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { now } from './words.js';
 
 const PATIENCE = 15_000; // ms for one answer
 const [TICK, LATE_TICKS] = [500, 5]; // an answer is overdue after 2.5 s; in ticks, so that a stall of the browser counts as one
@@ -20,11 +21,20 @@ export function remember(storage, key, value) {
 
 let token;
 
+export function setToken(given) {
+  token = remember('sessionStorage', 'token', given?.replace(/[^ -~]/g, '')) ?? token; // fetch refuses other characters
+}
+
 // takeToken moves the token out of the address bar, where others could see or copy it.
 function takeToken() {
-  const given = new URLSearchParams(location.hash.slice(1).replaceAll('+', '%2B')).get('token');
-  token = remember('sessionStorage', 'token', given?.replace(/[^ -~]/g, '')); // fetch refuses other characters
-  if (given !== null) history.replaceState(null, '', location.pathname + location.search);
+  const tokenIn = (part) => new URLSearchParams(part.slice(1).replaceAll('+', '%2B')).get('token');
+  const given = tokenIn(location.hash) ?? tokenIn(location.search);
+  setToken(given);
+  if (given === null) return;
+  const address = new URL(location.href);
+  address.hash = '';
+  address.searchParams.delete('token');
+  history.replaceState(null, '', address);
 }
 takeToken();
 addEventListener('hashchange', takeToken);
@@ -43,7 +53,7 @@ async function request(path, options) {
   });
   if (answer.ok) return answer;
   const body = await answer.json().catch(() => ({}));
-  throw Object.assign(new Error(body.error ?? `HTTP status ${answer.status}`), { status: answer.status });
+  throw Object.assign(new Error(body.error ?? `HTTP status ${answer.status}`), { status: answer.status, hadToken: !!headers.Authorization });
 }
 
 export async function call(path, method = 'GET', abort = new AbortController()) {
@@ -57,13 +67,14 @@ export async function call(path, method = 'GET', abort = new AbortController()) 
 
 // stream hands over server-sent events in batches. EventSource cannot send the token. It fails after SILENCE,
 // because nothing else shows that a proxy has forgotten the connection.
-export async function stream(path, { method, signal }, handle) {
+export async function stream(path, { method, signal, onOpen }, handle) {
   const abort = new AbortController();
   const end = () => abort.abort();
   signal.addEventListener('abort', end);
   let timer = setTimeout(end, SILENCE);
   try {
     const answer = await request(path, { method, signal: abort.signal });
+    onOpen?.();
     const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
     for (let rest = '', chunk; !(chunk = await reader.read()).done; ) {
       clearTimeout(timer);
@@ -99,9 +110,12 @@ export function useWhileVisible(key, work) {
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-// usePoll asks for a path again after pause(data) ms, and sooner when nudge changes. It keeps the last data
-// after an error, and while a new path is loading. late says that the answer is overdue, but still awaited.
-export function usePoll(path, pause, { nudge, decode = (data) => data } = {}) {
+// usePoll asks for a path again after pause(data) ms, and sooner when nudge changes. address gives the whole
+// address of each request, if that has a part which changes with the time.
+//
+// stale says that the last request has failed or is overdue; data is then from time. While a new path is loading,
+// data is that of the previous one, until the poll becomes stale.
+export function usePoll(path, pause, { nudge, decode = (data) => data, address = () => path } = {}) {
   const [state, setState] = useState({});
   const wake = useRef();
   useEffect(() => wake.current?.(), [nudge]);
@@ -114,8 +128,8 @@ export function usePoll(path, pause, { nudge, decode = (data) => data } = {}) {
       const overdue = setInterval(() => ++ticks === LATE_TICKS && setState((old) => ({ ...old, late: true })), TICK);
       let wait = RETRY;
       try {
-        const data = decode(await call(path, 'GET', abort));
-        setState({ data, path });
+        const data = decode(await call(address(), 'GET', abort));
+        setState({ data, path, time: now() });
         wait = pause(data);
       } catch (error) {
         if (!signal.aborted) setState((old) => ({ ...old, error }));
@@ -124,13 +138,16 @@ export function usePoll(path, pause, { nudge, decode = (data) => data } = {}) {
       await Promise.all([sleep(SHORTEST_PAUSE), Promise.race([sleep(wait), nudged])]);
     }
   });
-  return { ...state, loading: state.path !== path };
+  const loading = state.path !== path;
+  const stale = !!path && !!(state.error || state.late);
+  return { ...state, data: loading && stale ? undefined : state.data, loading, stale };
 }
 
-// useEvents returns the last events, the newest first. After an outage it connects anew, because a stream
-// does not notice that its host is gone.
+// useEvents returns the last events, the newest first, and whether their stream is open. That is undefined
+// at first. After an outage it connects anew, because a stream does not notice that its host is gone.
 export function useEvents(online) {
   const [events, setEvents] = useState([]);
+  const [open, setOpen] = useState();
   const last = useRef(0);
   useWhileVisible(online, async (signal) => {
     const add = (batch) => {
@@ -138,9 +155,10 @@ export function useEvents(online) {
       setEvents((old) => [...batch, ...old].slice(0, KEPT_EVENTS));
     };
     while (!signal.aborted) {
-      await stream(url('events', { after: last.current }), { signal }, add).catch(() => {}); // the polls report it
+      await stream(url('events', { after: last.current }), { signal, onOpen: () => setOpen(true) }, add).catch(() => {});
+      if (!signal.aborted) setOpen(false);
       await sleep(RETRY);
     }
   });
-  return events;
+  return [events, online && open];
 }

@@ -2,28 +2,30 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { call, url, usePoll } from './api.js';
 import { Chart, useSeries } from './history.jsx';
-import { cellLines, holds, nameOf, overlap, placeOf, same } from './matrix.js';
+import { cellLines, holds, overlap, placeOf, same, wayOf } from './matrix.js';
 import { measured } from './members.jsx';
-import { Problem, State } from './parts.jsx';
+import { Old, State } from './parts.jsx';
 import { MOST_WATCHES } from './watches.jsx';
-import { clock, count, duration, now, percent, plain, range, sentence, tags } from './words.js';
+import { clock, count, duration, iso, isolated, now, percent, plain, prose, range, sentence, tags } from './words.js';
 
 export function Details({ subject, close, ...page }) {
   const panel = useRef();
   useLayoutEffect(() => panel.current.focus(), [subject]);
-  const [title, Body] = subject.member ? [plain(subject.member), Member] : subject.finding ? ['Why', Finding] : [`${nameOf(subject.from)} → ${nameOf(subject.to)}`, Cell];
+  const [title, Body] = subject.member ? [plain(subject.member), Member] : subject.finding ? ['Why', Finding] : [wayOf(subject.from, subject.to), Cell];
   return (
     <section class="card details" aria-label="Details" tabIndex={-1} ref={panel} onKeyDown={(e) => e.key === 'Escape' && close()}>
       <div class="bar">
         <h2>{title}</h2>
+        {page.at && <span class="note">at {clock(page.at)}</span>}
         <button onClick={close}>Close</button>
       </div>
-      <Body key={JSON.stringify(subject)} {...subject} {...page} />
+      <Body key={JSON.stringify([subject, page.at])} {...subject} {...page} />
     </section>
   );
 }
 
-const useExplanation = (member) => usePoll(member && url('explain', { member }), () => 2000);
+// at is a time as text, or null for the present.
+const useExplanation = (member, at) => usePoll(member && url('explain', { member, at }), () => 2000);
 
 // end returns the parameter of GET /v1/history for one end of a way.
 const end = (side, place) => (place?.member ? { [side]: place.member } : { [`${side}_group`]: place?.group });
@@ -32,10 +34,10 @@ function Timeline({ of: m }) {
   return (
     <>
       <h3>Evidence about {plain(m.name)}</h3>
-      {m.cause && <p>Cause: {plain(m.cause)}.</p>}
-      {!m.evidence.length && <p class="quiet">Nothing is recorded.</p>}
+      {m.cause && <p>Cause: {prose(m.cause)}.</p>}
+      {!m.evidence.length && <p class="quiet">There is no record.</p>}
       <ol class="timeline">
-        {m.summary.map((e) => <li><time class="quiet">{clock(e.at, true)}</time> <span>{plain(e.text)}</span></li>)}
+        {m.summary.map((e) => <li><time class="quiet">{clock(e.at, true)}</time> <span>{prose(e.text)}</span></li>)}
       </ol>
     </>
   );
@@ -45,17 +47,18 @@ function Related({ findings = [], explain }) {
   return findings.map((finding) => <p key={finding.id}>{sentence(finding.text)} <button onClick={() => explain({ finding })}>Why</button></p>);
 }
 
-function Member({ member, info, watches, setWatches, explain }) {
-  const { data: m, error } = useExplanation(member);
-  if (!m) return <Problem error={error} />;
+function Member({ member, at, watches, explain }) {
+  const poll = useExplanation(member, iso(at));
+  const m = poll.data;
+  if (!m) return <Old poll={poll} />;
   const obstacle =
-    (!info.writable && 'Watching needs the token.') ||
-    (watches.includes(member) && 'This page watches it.') ||
-    (watches.length >= MOST_WATCHES && `A page watches ${MOST_WATCHES} members at most.`);
+    (watches.running.includes(member) && 'This page watches it.') ||
+    (watches.running.length >= MOST_WATCHES && `A page watches ${MOST_WATCHES} members at most.`);
+  const labels = at ? [] : [m.addr, plain(m.group), tags(m)]; // the member keeps only the present ones
   return (
     <>
-      <Problem error={error} />
-      <p><State is={m.state} /> since {clock(m.since)} <span class="quiet">{[m.addr, plain(m.group), tags(m)].filter(Boolean).map((text) => ` · ${text}`)}</span></p>
+      <Old poll={poll} />
+      <p><State is={m.state} /> since {clock(m.since)} <span class="quiet">{labels.filter(Boolean).map((text) => ` · ${isolated(text)}`)}</span></p>
       {m.probes > 0 && <p>RTT {duration(m.rtt_ns)}, loss {percent(m.loss)} <span class="quiet">({measured(m)})</span></p>}
       {m.health > 0 && <p>Its local health score is {m.health} (0 is best).</p>}
       {m.held_until && <p>It is back, but hidden until {clock(m.held_until)}, because it is flapping.</p>}
@@ -63,7 +66,7 @@ function Member({ member, info, watches, setWatches, explain }) {
       <Timeline of={m} />
       {!m.self && (
         <p>
-          <button aria-disabled={!!obstacle} onClick={() => obstacle || setWatches([...watches, member])}>Watch</button>{' '}
+          <button aria-disabled={!!obstacle} onClick={() => obstacle || watches.start(member)}>Watch</button>{' '}
           <span class="note">{obstacle || 'Pings it continuously while this tab is visible.'}</span>
         </p>
       )}
@@ -71,20 +74,61 @@ function Member({ member, info, watches, setWatches, explain }) {
   );
 }
 
-function Finding({ finding, findings, members, info, length, explain }) {
+function Finding(props) {
+  const { finding, findings, report, at } = props;
   const current = findings.find((f) => f.id === finding.id);
-  const seen = useRef(finding);
-  const f = (seen.current = current ?? seen.current);
+  if (!current) return <Ended {...props} />;
+  return (
+    <>
+      <Old poll={report} />
+      <p><b>{sentence(current.text)}</b></p>
+      <Reasons {...props} f={current} at={iso(at)} />
+    </>
+  );
+}
+
+// Ended explains a finding that does not hold at the chosen time, with the evidence from when it last did.
+function Ended(props) {
+  const { finding, events, at } = props;
+  const poll = usePoll(url('findings', { ended: finding.id, at: iso(at), wait: '0s' }), () => 2000);
+  const f = poll.data?.ended;
+  const then = usePoll(f?.symptom === 'down' && url('members', { at: f.last_seen }), () => 30_000);
+  if (!poll.data || poll.data.findings.some((other) => other.id === finding.id)) return <Old poll={poll} />;
+  if (!f) {
+    // The finding of a link-slow event is in that event only.
+    const told = finding.text ? finding : events.find((e) => e.finding?.id === finding.id)?.finding;
+    const absent = `This is not among the ${at ? 'findings of that time' : 'current findings'}`;
+    if (!told) return <p class="quiet">{absent}: {prose(finding.id)}. This member has no earlier record of it.</p>;
+    return (
+      <>
+        <p><b>{sentence(told.text)}</b> <span class="quiet">{absent}. It dates from {clock(told.since)}.</span></p>
+        {told.symptom !== 'down' && <Reasons {...props} f={told} />}
+      </>
+    );
+  }
+  return (
+    <>
+      <Old poll={poll} />
+      <p class="ended">
+        {f.until ? `This finding ended at ${clock(f.until)}.` : `This finding was last seen at ${clock(f.last_seen)}. Then this member stopped looking for faults.`}{' '}
+        It dates from {clock(f.since)}, and said:
+      </p>
+      <p><b>{sentence(f.text)}</b></p>
+      <Reasons {...props} f={f} at={f.last_seen} members={then.data ?? []} />
+    </>
+  );
+}
+
+// Reasons shows the evidence for the finding f. members are those of the time at.
+function Reasons({ f, at, members, info, length, explain }) {
   const failed = f.symptom === 'down' ? members.filter((m) => m.state === 'failed') : [];
   const inside = (m) => f.where?.some((place) => holds(place, placeOf(m)));
   const cutOffHere = members.some((m) => m.self && inside(m)); // then the members outside have failed
   const victims = failed.filter((m) => cutOffHere || inside(m));
-  const { data: first } = useExplanation(victims[0]?.name);
-  if (!f.text) return <p class="quiet">This is not among the current findings: {plain(f.id)}.</p>;
+  const first = useExplanation(victims[0]?.name, at);
   return (
     <>
-      <p><b>{sentence(f.text)}</b> {!current && <span class="quiet">This is not among the current findings.</span>}</p>
-      {f.symptom === 'loss' && <p>The map noticed this at {clock(f.since)}. Lately, {percent(f.loss)} of {count(f.samples, 'probe')} there got no answer to their first ping. No other host, group or link explains that better.</p>}
+      {f.symptom === 'loss' && <p>The map noticed this at {clock(f.since)}. {percent(f.loss)} of the last {count(f.samples, 'probe')} there got no answer to their first ping. No other host, group or link explains that better.</p>}
       {f.symptom === 'slow' && <p>The map noticed this at {clock(f.since)}. The median of {count(f.samples, 'probe')} is {duration(f.rtt_ns)}, and usually {range(f.usual)}. The finding ends when the median has been normal for a while.</p>}
       {victims.length > 0 && (
         <p>
@@ -93,7 +137,8 @@ function Finding({ finding, findings, members, info, length, explain }) {
           {victims.length > 12 && '…'}
         </p>
       )}
-      {victims.length > 0 ? first && <Timeline of={first} /> : info.map !== 'off' && <Way from={f.other?.[0]} to={f.where?.[0]} length={length} />}
+      {victims.length > 0 && <Old poll={first} />}
+      {victims.length > 0 ? first.data && <Timeline of={first.data} /> : info.map !== 'off' && <Way from={f.other?.[0]} to={f.where?.[0]} length={length} />}
     </>
   );
 }
@@ -102,7 +147,8 @@ function Way({ from, to, length }) {
   return <Chart title={to ? 'P50' : 'worst P50'} series={useSeries(length, { ...end('from', from), ...end('to', to) })} />;
 }
 
-function Cell({ from, to, map, findings, members, length, explain }) {
+function Cell({ from, to, map: poll, findings, members, length, explain }) {
+  const map = poll.data;
   const [result, setResult] = useState('');
   const [row, col] = [from, to].map((place) => map?.places.findIndex((p) => same(p, place)));
   const touches = (places, place) => !places || places.some((p) => overlap(p, place));
@@ -116,10 +162,11 @@ function Cell({ from, to, map, findings, members, length, explain }) {
   const b = pick(to, a);
   const measure = () => {
     setResult('Measuring…');
-    call(url('between', { from: a.name, to: b.name })).then((path) => path.text, (error) => error.message).then((text) => setResult(`${clock(now())}: ${plain(text)}`));
+    call(url('between', { from: a.name, to: b.name })).then((path) => path.text, (error) => error.message).then((text) => setResult(`${clock(now())}: ${prose(text)}`));
   };
   return (
     <>
+      <Old poll={poll} />
       <Related findings={related} explain={explain} />
       {row >= 0 && col >= 0 && <ul>{cellLines(map, row * map.n + col).map((line) => <li>{line}</li>)}</ul>}
       <Way {...{ from, to, length }} />

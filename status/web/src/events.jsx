@@ -1,29 +1,41 @@
 // The list of events.
 import { Card, State } from './parts.jsx';
-import { clock, plain } from './words.js';
+import { clock, plain, prose } from './words.js';
 
 const SHOWN = 100;
 
-export function Events({ events, at, explain }) {
+// The list is one stop of the tab key, and the arrow keys move between its buttons.
+function moveFocus(e) {
+  const by = { ArrowDown: 1, ArrowUp: -1 }[e.key];
+  const buttons = [...e.currentTarget.querySelectorAll('button')];
+  const next = buttons[buttons.indexOf(e.target) + by];
+  if (!next) return;
+  next.focus();
+  e.preventDefault();
+}
+
+export function Events({ info, events, listening, at, explain, explainEvent }) {
   const shown = events.filter((e) => !at || Date.parse(e.time) <= at).slice(0, SHOWN);
+  const none = events.length ? 'No earlier event is kept.' : listening ? `No event since ${clock(info.started)}.` : 'Waiting for events…';
   return (
     <Card title="Events" tools={<span class="note">{at ? `until ${clock(at)}` : 'the newest first'}</span>}>
+      {listening === false && <p class="old bad">No connection. Newer events may be missing.</p>}
       {shown.length ? (
-        <ol class="scroll" tabIndex={0}>
+        <ol class="scroll" tabIndex={0} aria-label="Events; the arrow keys reach their buttons" onKeyDown={moveFocus}>
           {shown.map((e) => (
             <li key={e.id}>
               <time class="quiet">{clock(e.time)}</time>
               <State is={e.event} />
               <span>
-                {e.name && <button class="link" onClick={() => explain({ member: e.name })}>{plain(e.name)}</button>}{' '}
-                {plain([e.topic, e.payload, e.text].join(' '))}{' '}
-                {e.finding && <button class="link" onClick={() => explain({ finding: e.finding })}>why</button>}
+                {e.name && <button class="link" tabIndex={-1} onClick={() => explain({ member: e.name })}>{plain(e.name)}</button>}{' '}
+                {[e.topic, e.payload, e.text].filter(Boolean).map(prose).join(' ')}{' '}
+                {e.finding && <button class="link" tabIndex={-1} onClick={() => explainEvent(e)}>why</button>}
               </span>
             </li>
           ))}
         </ol>
       ) : (
-        <p class="empty">Nothing has happened yet.</p>
+        <p class="empty">{none}</p>
       )}
     </Card>
   );

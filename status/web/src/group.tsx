@@ -1,5 +1,6 @@
 // The group with agreed views, if the program has one: its line and warnings, the marks of members, and its events.
-import { count, plain, sentence } from './words.js';
+import type { ComponentChildren } from 'preact';
+import { count, prose, sentence } from './words.js';
 
 type Voter = { name: string; in_reach: boolean; coordinator?: boolean };
 type Change = { time: string; epoch: number; number: number; leader: string; joined?: string[]; left?: string[]; failed?: string[]; standby?: string[]; active?: string[] };
@@ -25,14 +26,15 @@ function keyList(total = 0, keys: string[] = []) {
 
 const leaderText = (name: string) => (name ? `leader ${name}` : 'no leader');
 
-export function Group({ group }: { group: Status }) {
+export function Group({ group, children }: { group: Status; children?: ComponentChildren }) {
   const { number, leader, voters = [], spare } = group;
-  const missing = voters.filter((v) => !v.in_reach).map((v) => plain(v.name));
+  const missing = voters.filter((v) => !v.in_reach).map((v) => prose(v.name));
   return (
     <section class="card agreed" aria-label="Agreed view">
+      {children}
       <p>
         <b class={`state ${group.no_lease ? 'bad' : missing.length || !leader ? 'warn' : 'good'}`}>
-          {number ? `View ${number}, ${leaderText(plain(leader))}` : 'No view yet'}
+          {number ? `View ${number}, ${leaderText(prose(leader))}` : 'No view yet'}
           {voters.length > 0 && `, ${voters.length - missing.length} of ${count(voters.length, 'voter')}`}.
         </b>{' '}
         <span class="quiet">

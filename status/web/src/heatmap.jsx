@@ -1,12 +1,15 @@
 // The map as a picture, for the mouse. twin.jsx serves keyboards and screen readers.
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { shorten } from './labels.ts';
-import { cellLines, holds, nameOf, partlyFailed } from './matrix.js';
+import { cellLines, holds, nameOf, partlyFailed, wayOf } from './matrix.js';
 import { paint } from './paint.js';
 
 const LABEL = 13; // pixels that a label needs
 const LETTERS = 16; // of a label, unless it needs more to differ from the others
 const NAMED_ROWS = 48; // a map with up to this many rows is high enough for all their labels
+
+// widthOf counts in the width of a digit. East Asian characters take two.
+const widthOf = (text) => text.replace(/[\p{scx=Han}\p{scx=Hiragana}\p{scx=Katakana}\p{scx=Hangul}]/gu, '00').length;
 
 // labelsOf returns a label for each place. Where they do not fit, it returns those of as many groups as do.
 function labelsOf(places, pixels) {
@@ -53,11 +56,11 @@ export function Heatmap({ map, blamed, cursor, onPick, onToggle }) {
         title={`${nameOf(place)}: click to ${map.places[start].member ? 'close' : 'open'} the group`}
         onClick={() => onToggle(place.group)}
       >
-        <span>{texts[i]}</span>
+        <span dir="auto">{texts[i]}</span>
         {tall && offset === 'top' && failed(labels[i]) && <b class="bad">{failed(labels[i])}</b>}
       </div>
     ));
-  const longest = Math.min(30, Math.max(...texts.map((text) => text.length)) + 2);
+  const longest = Math.min(30, Math.max(...texts.map(widthOf)) + 2);
   const side = Math.max(longest, tall && labels.some(failed) ? 15 : 0);
   const column = (Math.min(...labels.map((label) => label.size)) * width) / map.n;
   const columns = column >= longest * 7 ? 'columns' : column >= Math.max(80, longest * 3.7) ? 'columns wrapped' : 'columns upright';
@@ -94,7 +97,7 @@ function Pointer({ map, cursor, share, onPick }) {
     <div class={hovering ? 'pointer hovering' : 'pointer'} onMouseMove={(e) => setMouse(cellAt(e))} onMouseLeave={() => setMouse()} onClick={(e) => onPick(cellAt(e))}>
       <div class="ring" style={{ top: share(row), left: share(col), width: share(1), height: share(1) }} />
       <div class="tip" style={tip}>
-        <b>{nameOf(map.places[row])} → {nameOf(map.places[col])}</b>
+        <b>{wayOf(map.places[row], map.places[col])}</b>
         {cellLines(map, row * map.n + col).map((line) => <div>{line}</div>)}
       </div>
     </div>

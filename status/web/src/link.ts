@@ -1,10 +1,11 @@
-// The view as the query of the page's address, so that a link or a reload shows the same.
-import { useLayoutEffect } from 'preact/hooks';
+// The view as the query of the page's address, so that a link, a reload, Back and Forward show the same.
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 type Place = { group: string; member?: string };
+type Ends = { from?: Place; to?: Place };
 
 // A subject is what the details explain. From a link, a finding has only its id.
-export type Subject = { member?: string; finding?: { id: string }; from?: Place; to?: Place };
+export type Subject = { member?: string; finding?: { id: string } } & Ends;
 
 type Value = string | number | boolean | null | undefined | string[];
 
@@ -22,33 +23,76 @@ export function linkedTime(key: string, now: number) {
   return time > 0 && time < now ? time : null;
 }
 
+function linkedPlace(key: string): Place | undefined {
+  const group = linked(`${key}_group`);
+  return group ? { group, member: linked(key) || undefined } : undefined;
+}
+
+const placeParams = (key: string, place?: Place) => ({ [key]: place?.member, [`${key}_group`]: place?.group });
+
 export function linkedSubject(): Subject | undefined {
-  const place = (side: string) => {
-    const group = linked(`${side}_group`);
-    return group ? { group, member: linked(side) || undefined } : undefined;
-  };
-  const [member, id, from, to] = [linked('member'), linked('finding'), place('from'), place('to')] as const;
+  const [member, id, from, to] = [linked('member'), linked('finding'), linkedPlace('from'), linkedPlace('to')] as const;
   if (member) return { member };
   if (id) return { finding: { id } };
   return from && to && { from, to };
 }
 
 export const subjectParams = ({ member, finding, from, to }: Subject = {}) => ({
-  member, finding: finding?.id, from: from?.member, from_group: from?.group, to: to?.member, to_group: to?.group,
+  member, finding: finding?.id, ...placeParams('from', from), ...placeParams('to', to),
 });
 
-// useLink keeps these parameters in the address, and leaves out the empty ones. It adds no step to the browser's history.
+// The cursor of the map is in the address only if it is not on the cell that the details explain.
+export function linkedCursor(): Ends {
+  const [from, to] = [linkedPlace('row'), linkedPlace('column')];
+  return from || to ? { from, to } : { from: linkedPlace('from'), to: linkedPlace('to') };
+}
+
+export function cursorParams(cursor: Ends, subject: Subject = {}) {
+  const write = ({ from, to }: Ends) => ({ ...placeParams('row', from), ...placeParams('column', to) });
+  return write(JSON.stringify(write(cursor)) === JSON.stringify(write(subject)) ? {} : cursor);
+}
+
+// One listener serves all states, so that none is written back to the address before the others are read.
+const readers = new Set<() => void>();
+addEventListener('popstate', () => readers.forEach((read) => read()));
+
+// useLinked is a state that read takes from the address, at first and after Back or Forward.
+export function useLinked<T>(read: () => T) {
+  const [value, setValue] = useState(read);
+  const latest = useRef(read);
+  latest.current = read;
+  useLayoutEffect(() => {
+    const reader = () => setValue(latest.current());
+    readers.add(reader);
+    return () => void readers.delete(reader);
+  }, []);
+  return [value, setValue] as const;
+}
+
+let stepping = false;
+
+// step makes what the current event changes in the address a new entry of the browser's history.
+export function step() {
+  stepping = true;
+  setTimeout(() => (stepping = false));
+}
+
+// useLink keeps these parameters in the address, and leaves out the empty ones.
 export function useLink(params: Record<string, Value>) {
   useLayoutEffect(() => {
     const address = new URL(location.href);
-    for (const [key, values] of Object.entries(params)) {
+    for (const [key, value] of Object.entries(params)) {
+      const values = [value].flat().filter(Boolean).map(String);
+      if (JSON.stringify(values) === JSON.stringify(linkedAll(key))) continue;
       address.searchParams.delete(key);
-      for (const value of [values].flat().filter(Boolean)) address.searchParams.append(key, String(value));
+      for (const text of values) address.searchParams.append(key, text);
     }
+    if (address.href === location.href) return;
     try {
-      history.replaceState(null, '', address);
+      history[stepping ? 'pushState' : 'replaceState'](null, '', address);
     } catch {
       // Safari refuses more than a few changes a second. The page works without them.
     }
+    stepping = false;
   }, [JSON.stringify(params)]);
 }

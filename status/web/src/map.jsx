@@ -1,11 +1,11 @@
 // The card of the map: its menus, picture, table and legend.
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { url, usePoll } from './api.js';
 import { Heatmap } from './heatmap.jsx';
-import { linked, linkedAll, linkedChoice, linkedSubject, useLink } from './link.ts';
+import { linked, linkedAll, linkedChoice, linkedCursor, step, useLink, useLinked } from './link.ts';
 import { GUESSED, LAST, LOSSY, NO_VALUE, UNREACHABLE, UNUSUAL, decodeMap, overlap, partlyFailed } from './matrix.js';
 import { GRADIENT, position, scaleOf } from './paint.js';
-import { Card, Choice, Problem } from './parts.jsx';
+import { Card, Choice, Old } from './parts.jsx';
 import { Twin } from './twin.jsx';
 import { count, iso, now, span } from './words.js';
 
@@ -25,14 +25,13 @@ const byName = (by) => String(by || 'group');
 
 // firstView is the view of the link.
 export function firstView(info) {
-  const [usual, subject] = [usualView(info), linkedSubject()];
+  const usual = usualView(info);
   return {
     show: linkedChoice('show', Object.keys(CAPTIONS), usual.show),
     by: linkedChoice('by', BY, usual.by, byName),
     open: linkedAll('open'),
     since: linkedChoice('since', windowsOf(info), usual.since, span),
-    from: subject?.from,
-    to: subject?.to,
+    ...linkedCursor(),
   };
 }
 
@@ -61,7 +60,7 @@ function cursorOf({ places }, { from, to }) {
 }
 
 export function MapCard({ info, poll, findings, view, setView, explain }) {
-  const [asTable, setAsTable] = useState(() => !!linked('table'));
+  const [asTable, setAsTable] = useLinked(() => !!linked('table'));
   const map = poll.data;
   const usual = usualView(info);
   useLink({
@@ -82,9 +81,14 @@ export function MapCard({ info, poll, findings, view, setView, explain }) {
       explain(ends(cell));
     },
     onToggle(group) {
+      step();
       if (by === 'member') change({ by: 0, open: [] });
       else change({ open: view.open.includes(group) ? view.open.filter((g) => g !== group) : [...view.open, group] });
     },
+  };
+  const closeGroups = () => {
+    step();
+    change({ open: [] });
   };
   const depth = map?.depth || 1;
   const tags = info.group_by?.split('/');
@@ -92,7 +96,7 @@ export function MapCard({ info, poll, findings, view, setView, explain }) {
   const levels = Array.from({ length: depth }, (_, i) => [(i + 1) % depth, `by ${levelName(i)}`]);
   const tools = (
     <>
-      {view.open.length > 0 && by !== 'member' && <button onClick={() => change({ open: [] })}>Close groups</button>}
+      {view.open.length > 0 && by !== 'member' && <button onClick={closeGroups}>Close groups</button>}
       <Choice label="Value" value={view.show} options={SHOWS} onChange={(show) => change({ show })} />
       <Choice label="Grouping" value={by} options={[...levels, ['member', 'by member']]} onChange={(by) => change({ by, open: [] })} />
       <Choice label="Window" value={view.since} options={windowsOf(info).map((ms) => [ms, `last ${span(ms)}`])} onChange={(since) => change({ since })} />
@@ -102,7 +106,7 @@ export function MapCard({ info, poll, findings, view, setView, explain }) {
   const blamed = findings.flatMap((f) => [...(f.where ?? []), ...(f.kind === 'link' ? f.other : [])]);
   return (
     <Card title="Map" tools={tools}>
-      <Problem error={poll.error} />
+      <Old poll={poll} />
       {shared ? (
         <div class="figure" aria-busy={poll.loading}>
           <p class="note caption">{CAPTIONS[map.show]} from each row to each column</p>
@@ -112,7 +116,7 @@ export function MapCard({ info, poll, findings, view, setView, explain }) {
           {map.coverage.pending > 0 && <p class="note">Still fetching the probes of {count(map.coverage.pending, 'member')}…</p>}
         </div>
       ) : (
-        <p class="empty">Fetching the members’ probes…</p>
+        !poll.error && <p class="empty">Fetching the members’ probes…</p>
       )}
     </Card>
   );

@@ -1,10 +1,11 @@
 // The places and cells of GET /v1/map. The Go type status.Map explains the bytes.
-import { NONE, age, count, duration, percent, plain, range } from './words.js';
+import { NONE, age, count, duration, isolated, percent, plain, range } from './words.js';
 
 export const [UNREACHABLE, UNUSUAL, LAST, GUESSED, LOSSY] = [1, 2, 4, 8, 16];
 export const NO_VALUE = 255;
 
 export const nameOf = (place) => plain(place.member ?? place.group);
+export const wayOf = (from, to) => isolated(`${nameOf(from)} → ${nameOf(to)}`);
 export const placeOf = (member) => ({ group: member.group, member: member.name });
 export const same = (a, b) => a.group === b.group && a.member === b.member;
 export const holds = (outer, inner) => (outer.member ? outer.member === inner.member : `${inner.group}/`.startsWith(`${outer.group}/`));
@@ -34,7 +35,7 @@ export function decodeMap(m) {
   return { ...m, ...extent(values), places, n: places.length, values, marks: bytes(m.marks), probes: bytes(m.probes) };
 }
 
-export const lossOf = (cell) => cell.lost / Math.max(1, cell.samples + cell.lost);
+const lossOf = (cell) => cell.lost / Math.max(1, cell.samples + cell.lost);
 
 // partlyFailed counts the failed members of a group that still answers, because its cells do not show them.
 export const partlyFailed = (map, place) => (map.failed[place] < map.members[place] ? map.failed[place] : 0);
@@ -65,15 +66,18 @@ export function cellLines(map, i) {
   }
   if (marks & UNUSUAL) lines.push('slower than usual');
   if (marks & LOSSY) lines.push('loses pings');
+  // Loss is a share of the answered probes, so 0 % says nothing about a link that no longer answers.
+  const misleads = (loss) => marks & UNREACHABLE && !loss;
   if (marks & GUESSED) lines.push(`about ${valueText(map, i)}, estimated from network coordinates`);
   else if (c?.p50_ns) lines.push(`P50 ${duration(c.p50_ns)} · P90 ${duration(c.p90_ns)} · P99 ${duration(c.p99_ns)}`);
   else if (c?.last_ns) lines.push(`newest sample ${duration(c.last_ns)}`);
-  else if (!c && map.values[i] !== NO_VALUE) lines.push(`${marks & LAST ? 'newest sample' : map.show.replace('p', 'P')} ${valueText(map, i)}`);
+  else if (!c && map.values[i] !== NO_VALUE && !misleads(map.values[i])) lines.push(`${marks & LAST ? 'newest sample' : map.show.replace('p', 'P')} ${valueText(map, i)}`);
   if (c?.usual) lines.push(`usually ${range(c.usual)}`);
-  if (c?.samples || c?.lost) {
+  if ((c?.samples || c?.lost) && !misleads(c.lost)) {
     const legs = c.lost_there || c.lost_back ? ` (${count(c.lost_there ?? 0, 'ping')} and ${count(c.lost_back ?? 0, 'ack')} lost)` : '';
     lines.push(`loss ${percent(lossOf(c))}${legs}`);
   }
+  if (c?.unanswered) lines.push(`${count(c.unanswered, 'probe')} without any answer`);
   const probes = c ? c.samples + c.lost + c.unanswered : map.probes[i];
   lines.push(`${!c && probes === 255 ? 'at least ' : ''}${count(probes, 'probe')} in ${age(map.from, Date.parse(map.until))}`);
   if (c?.last_at) lines.push(`newest answer ${age(c.last_at)} ago`);

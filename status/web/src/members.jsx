@@ -1,9 +1,9 @@
 // The table of members.
 import { useMemo, useState } from 'preact/hooks';
 import { marksOf } from './group.tsx';
-import { linked, linkedChoice, useLink } from './link.ts';
-import { Card, Problem, State } from './parts.jsx';
-import { NONE, age, count, duration, percent, plain, tags } from './words.js';
+import { linked, linkedChoice, useLink, useLinked } from './link.ts';
+import { Card, Old, State, timeShown } from './parts.jsx';
+import { NONE, age, count, duration, isolated, percent, plain, tags } from './words.js';
 
 const PAGE = 50;
 
@@ -31,9 +31,9 @@ const sortName = ([title, sign]) => (sign < 0 ? '-' : '') + title.toLowerCase();
 
 export const measured = (m) => count(m.probes, 'probe') + (m.measured ? `, the newest ${age(m.measured)} ago` : '');
 
-export function Members({ members, group, error, at, explain }) {
-  const [filter, setFilter] = useState(() => linked('filter') ?? '');
-  const [[column, sign], setSort] = useState(() => linkedChoice('sort', SORTS, ['State', 1], sortName));
+export function Members({ members, group, poll, at, explain }) {
+  const [filter, setFilter] = useLinked(() => linked('filter') ?? '');
+  const [[column, sign], setSort] = useLinked(() => linkedChoice('sort', SORTS, ['State', 1], sortName));
   const [limit, setLimit] = useState(PAGE);
   useLink({ filter, sort: (column !== 'State' || sign < 0) && sortName([column, sign]) });
   const rows = useMemo(() => {
@@ -44,8 +44,8 @@ export function Members({ members, group, error, at, explain }) {
   }, [members, filter && group, filter, column, sign]);
   const search = <input type="search" aria-label="Filter members" placeholder="name, state, tag…" value={filter} onInput={(e) => setFilter(e.target.value)} />;
   return (
-    <Card title="Members" tools={search}>
-      <Problem error={error} />
+    <Card title="Members" tools={search} busy={poll.loading}>
+      <Old poll={poll} />
       <div class="scroll">
         <table>
           <thead>
@@ -64,11 +64,11 @@ export function Members({ members, group, error, at, explain }) {
                 <td class="address quiet">{m.addr}</td>
                 <td class="group wide quiet">{plain(m.group)}</td>
                 <td><State is={m.state} /></td>
-                <td class="number wide quiet">{age(m.since, at)}</td>
+                <td class="number wide quiet">{age(m.since, timeShown(poll, at))}</td>
                 <td class={m.health ? 'wide warn' : 'wide quiet'}>{Number.isInteger(m.health) ? `score ${m.health}` : NONE}</td>
                 <td class="number" title={measured(m)}>{m.self ? 'self' : duration(m.rtt_ns)}</td>
                 <td class={m.loss ? 'number warn' : 'number quiet'} title={measured(m)}>{m.probes || m.loss ? percent(m.loss) : NONE}</td>
-                <td class="tags quiet">{tags(m)}</td>
+                <td class="tags quiet">{isolated(tags(m))}</td>
               </tr>
             ))}
           </tbody>
@@ -77,7 +77,7 @@ export function Members({ members, group, error, at, explain }) {
       </div>
       <p class="note">
         {Math.min(limit, rows.length)} of {count(rows.length, filter ? 'matching member' : 'member')}.{' '}
-        {at ? 'For the past, only states are kept.' : 'RTT and loss are measured from this member.'}
+        {at ? 'For the past, only states are kept. Addresses, groups and tags are the present ones.' : 'RTT and loss are measured from this member.'}
       </p>
     </Card>
   );

@@ -1,9 +1,10 @@
 // Small parts that several cards use.
-import { sentence } from './words.js';
+import { clock, sentence } from './words.js';
 
-export function Card({ title, tools, children }) {
+// A busy card still shows its previous choice, while the new one is loading.
+export function Card({ title, tools, busy, children }) {
   return (
-    <section class={`card ${title.toLowerCase()}`} aria-label={title}>
+    <section class={`card ${title.toLowerCase()}`} aria-label={title} aria-busy={busy}>
       <div class="bar">
         <h2>{title}</h2>
         {tools}
@@ -24,6 +25,15 @@ export function Choice({ label, value, options, onChange }) {
 
 // Problem shows a refusal. The banner of the page reports a member that does not answer at all.
 export const Problem = ({ error }) => error?.status && <p class="bad" role="alert">{sentence(error.message)}</p>;
+
+// Old marks the part of the page around it while its poll is stale.
+export function Old({ poll: { stale, error, data, time } }) {
+  const refused = !!error?.status;
+  return stale && <p class="old bad" role={refused ? 'alert' : undefined}>{refused ? sentence(error.message) : 'No answer.'} {data && `This is from ${clock(time)}.`}</p>;
+}
+
+// timeShown returns the time that the data of a poll is about, or null for the present.
+export const timeShown = (poll, at) => at ?? (poll.stale ? poll.time : null);
 
 const TONES = {
   good: ['alive', 'joined', 'recovered', 'link-ok', 'up'],

@@ -15,12 +15,13 @@ export function Twin({ map, cursor, visible, onMove, onPick, onToggle }) {
   const rows = near(cursor.row, ROWS);
   const shown = [...new Set([...rows, ...columns])];
   const labels = shorten(shown.map((i) => nameOf(map.places[i])), 16);
-  const heading = (i) => <span title={nameOf(map.places[i])}>{labels[shown.indexOf(i)]}</span>;
+  const heading = (i) => <span dir="auto" title={nameOf(map.places[i])}>{labels[shown.indexOf(i)]}</span>;
+  const inside = (i) => Math.max(0, Math.min(map.n - 1, i));
+  const moveBy = ([down, right]) => onMove({ row: inside(cursor.row + down), col: inside(cursor.col + right) });
   const onKeyDown = (e) => {
     const move = MOVES[e.key];
-    const inside = (i) => Math.max(0, Math.min(map.n - 1, i));
     if (e.altKey || e.ctrlKey || e.metaKey) return;
-    if (move) onMove({ row: inside(cursor.row + move[0]), col: inside(cursor.col + move[1]) });
+    if (move) moveBy(move);
     else if (e.key === 'Enter') onPick(cursor);
     else if (e.key === ' ') onToggle(map.places[cursor.row].group);
     else return;
@@ -32,7 +33,15 @@ export function Twin({ map, cursor, visible, onMove, onPick, onToggle }) {
       <span class="unseen">{cellLines(map, row * map.n + col).join(', ')}</span>
     </td>
   );
-  return (
+  const pager = (noun, range, [down, right]) =>
+    range.length < map.n && (
+      <span>
+        {noun} {range[0] + 1} to {range.at(-1) + 1} of {map.n}{' '}
+        <button aria-label={`Previous ${noun}`} aria-disabled={range[0] === 0} onClick={() => moveBy([-down, -right])}>{down ? '↑' : '←'}</button>{' '}
+        <button aria-label={`Next ${noun}`} aria-disabled={range.at(-1) === map.n - 1} onClick={() => moveBy([down, right])}>{down ? '↓' : '→'}</button>
+      </span>
+    );
+  const table = (
     <div class={visible ? 'scroll' : 'unseen'}>
       <table
         id="twin" role="grid" tabIndex={0} onKeyDown={onKeyDown} aria-label="Probes from row to column" aria-describedby="keys"
@@ -51,7 +60,12 @@ export function Twin({ map, cursor, visible, onMove, onPick, onToggle }) {
           ))}
         </tbody>
       </table>
-      {map.n > COLUMNS && <p class="note">A part of {map.n} × {map.n} cells. The arrow keys reach the others.</p>}
     </div>
+  );
+  return (
+    <>
+      {visible && map.n > COLUMNS && <p class="pager note">{pager('columns', columns, [0, COLUMNS])}{pager('rows', rows, [ROWS, 0])}</p>}
+      {table}
+    </>
   );
 }

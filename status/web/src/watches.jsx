@@ -1,35 +1,62 @@
 // A line for each watched member.
 import { useState } from 'preact/hooks';
 import { stream, url, usePoll, useWhileVisible } from './api.js';
-import { Card, State } from './parts.jsx';
-import { duration, plain } from './words.js';
+import { Card, Old, State } from './parts.jsx';
+import { clock, duration, now, plain, sentence } from './words.js';
 
 // A watch of the page holds a connection, as the events do. A browser has six for one server, and the polls need the rest.
 export const MOST_WATCHES = 2;
 
-// Watches shows the watches of the program and of other clients, and runs those that are named in own.
-export function Watches({ own, stop }) {
-  const { data = [] } = usePoll('watches', (all) => (all.length ? 250 : 3000), { nudge: own });
-  const others = data.filter((w) => !own.includes(w.name));
+const OVERDUE = 2500; // ms; a watch reports ten times a second
+
+// useWatches holds the watches of this page. ended has all their names, each with nothing or with why it has ended.
+export function useWatches() {
+  const [ended, setEnded] = useState(new Map());
+  const set = (name, why) => setEnded((old) => new Map(old).set(name, why));
+  return {
+    ended,
+    running: [...ended.keys()].filter((name) => !ended.get(name)),
+    start: (name) => set(name),
+    end: set,
+    remove: (name) => setEnded((old) => new Map([...old].filter(([other]) => other !== name))),
+  };
+}
+
+// Watches shows the watches of the program and of other clients, and runs those of this page.
+export function Watches({ own, at }) {
+  const poll = usePoll('watches', (all) => (all.length ? 250 : 3000), { nudge: own.ended });
+  const others = (poll.data ?? []).filter((w) => !own.ended.has(w.name));
+  const ownLine = ([name, why]) =>
+    why ? (
+      <Line key={name} name={name} note={why}>
+        {own.running.length < MOST_WATCHES && <button onClick={() => own.start(name)}>Start again</button>}
+        <button onClick={() => own.remove(name)}>Remove</button>
+      </Line>
+    ) : (
+      <OwnWatch key={name} name={name} own={own} />
+    );
   return (
-    own.length + others.length > 0 && (
-      <Card title="Watched">
+    own.ended.size + others.length > 0 && (
+      <Card title="Watched" tools={at && <span class="note">now, not at {clock(at)}</span>}>
+        {others.length > 0 && <Old poll={poll} />}
         <ul>
           {others.map((w) => <Line key={w.name} {...w} />)}
-          {own.map((name) => <OwnWatch key={name} name={name} stop={stop} />)}
+          {[...own.ended].map(ownLine)}
         </ul>
       </Card>
     )
   );
 }
 
-function OwnWatch({ name, stop }) {
+function OwnWatch({ name, own }) {
   const [watch, setWatch] = useState({ note: 'starting…' });
   useWhileVisible(name, async (signal) => {
-    const error = await stream(url('watch', { member: name }), { method: 'POST', signal }, (batch) => setWatch(batch.at(-1))).catch((e) => e);
-    if (!signal.aborted) setWatch({ note: error?.status ? error.message : 'the watch has ended' });
+    const handle = (batch) => setWatch({ ...batch.at(-1), received: now() });
+    const error = await stream(url('watch', { member: name }), { method: 'POST', signal }, handle).catch((e) => e);
+    if (!signal.aborted) own.end(name, `The watch has ended. ${error?.status ? sentence(error.message) : ''}`);
   });
-  return <Line {...watch} name={name}><button onClick={() => stop(name)}>Stop</button></Line>;
+  const note = now() - watch.received > OVERDUE ? `No report since ${clock(watch.received)}.` : watch.note;
+  return <Line {...watch} {...{ name, note }}><button onClick={() => own.remove(name)}>Stop</button></Line>;
 }
 
 function Line({ name, note, up, silent_ns, phi, p50_ns, p99_ns, children }) {

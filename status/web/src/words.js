@@ -39,9 +39,22 @@ export const count = (n, noun) => `${n.toLocaleString('en')} ${noun}${n === 1 ? 
 
 export const range = (usual) => `${duration(usual.low_ns)} to ${duration(usual.high_ns)}`;
 
-// plain makes invisible characters visible, because a name could use them to reverse the text around it.
-export const plain = (text) => text.replace(/\p{C}/gu, (c) => `\\u${c.codePointAt(0).toString(16).padStart(4, '0')}`);
+// plain makes invisible characters visible, because a name could use them to reverse the text around it. A joiner
+// between two characters outside of ASCII stays, because Persian, Indic scripts and emoji are spelled with them.
+const INVISIBLE = /(?!(?<=[^\p{ASCII}\p{C}])\p{Join_Control}[^\p{ASCII}\p{C}])\p{C}/gu;
+export const plain = (text) => text.replace(INVISIBLE, (c) => `\\u${c.codePointAt(0).toString(16).padStart(4, '0')}`);
 
-export const sentence = (text) => `${plain(text[0].toUpperCase() + text.slice(1))}.`;
+const RIGHT_TO_LEFT = /[\p{sc=Hebrew}\p{sc=Arabic}\p{sc=Syriac}\p{sc=Thaana}\p{sc=Nko}\p{sc=Adlam}]/u;
+const IN_WORD = '[^\\s,;:="()]';
+const RTL_WORD = `(?<!${IN_WORD})${IN_WORD}*${RIGHT_TO_LEFT.source}${IN_WORD}*`;
+const RTL_PHRASE = new RegExp(`${RTL_WORD}(?: ${RTL_WORD})*`, 'gu');
+
+// isolated keeps the words that run from right to left from changing places with what stands beside them.
+export const isolated = (text) => text.replace(RTL_PHRASE, '\u2068$&\u2069');
+
+// prose is for a text that has names in it. The member escapes all joiners there, so plain decides anew.
+export const prose = (text) => isolated(plain(text.replace(/\\u(200[cd])/g, (_, code) => String.fromCharCode(parseInt(code, 16)))));
+
+export const sentence = (text) => `${prose(text[0].toUpperCase() + text.slice(1))}.`;
 
 export const tags = (member) => plain(member.meta ?? Object.entries(member.tags ?? {}).map((tag) => tag.join('=')).join(', '));

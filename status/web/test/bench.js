@@ -1,7 +1,7 @@
 // Measures the page: node test/bench.js MINUTES. It reads memory from /proc, so it needs Linux.
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
-import { fixture, launch, launchAlone, mapHas, newTab } from './rig.js';
+import { TOKEN, fixture, launch, launchAlone, mapHas, newTab } from './rig.js';
 
 const minutes = Number(process.argv[2] ?? 1);
 
@@ -18,7 +18,7 @@ function recordPaints() {
 async function open(cluster) {
   const page = await newTab(browser);
   await page.addInitScript(recordPaints);
-  await page.goto(`${cluster.url}open/`);
+  await page.goto(`${cluster.url}open/#token=${TOKEN}`);
   await page.waitForFunction(() => paints.length);
   return page;
 }
@@ -77,7 +77,7 @@ async function memory(cluster) {
   const alone = await launchAlone();
   let connection = await alone.connect();
   const tab = () => connection.contexts()[0].pages()[0];
-  await tab().goto(`${cluster.url}open/`);
+  await tab().goto(`${cluster.url}open/#token=${TOKEN}`);
   await tab().getByLabel('Grouping').selectOption('member');
   await mapHas(tab(), 1000);
   await tab().evaluate(recordPaints);

@@ -1,57 +1,7 @@
 // What the page does in a browser. These tests wait for states and assert no speed: bench.js measures that.
 import assert from 'node:assert/strict';
-import { after, before, describe, test } from 'node:test';
-import axe from 'axe-core';
-import { TOKEN, button, demo, fixture, launch, mapHas, newTab, see } from './rig.js';
-
-let browser, cluster;
-
-function suite(title, start, tests) {
-  describe(title, () => {
-    before(async () => {
-      cluster = await start();
-      browser = await launch();
-    });
-    after(async () => {
-      cluster?.stop();
-      await browser?.close();
-    });
-    tests();
-  });
-}
-
-// visit is a test in a tab of its own. It fails if the page opens a dialog, requests an address outside of
-// path, or logs an unexpected error.
-function visit(title, path, steps, { expected, prepare, ...options } = {}) {
-  test(title, async (t) => {
-    const page = await newTab(browser, options);
-    const wrong = [];
-    page.on('console', (m) => m.type() === 'error' && !expected?.test(m.text()) && wrong.push(m.text()));
-    page.on('pageerror', (error) => wrong.push(error.stack));
-    page.on('dialog', (dialog) => wrong.push('a script ran') && dialog.dismiss());
-    page.on('request', (r) => r.url().startsWith((cluster.url + path).split('#')[0]) || wrong.push(r.url()));
-    try {
-      await prepare?.(page);
-      await page.goto(cluster.url + path);
-      await steps(page, t);
-    } finally {
-      await page.close();
-      assert.deepEqual(wrong, []);
-    }
-  });
-}
-
-async function accessible(page) {
-  await page.evaluate(axe.source);
-  const backgrounds = new Set();
-  for (const colorScheme of ['light', 'dark']) {
-    await page.emulateMedia({ colorScheme });
-    const { violations } = await page.evaluate(() => axe.run());
-    assert.deepEqual(violations.map((v) => `${colorScheme} ${v.id}: ${v.nodes[0].html} ${v.nodes[0].failureSummary}`), []);
-    backgrounds.add(await page.evaluate(() => getComputedStyle(document.body).backgroundColor));
-  }
-  assert.equal(backgrounds.size, 2);
-}
+import { TOKEN, button, demo, fixture, mapHas, see } from './rig.js';
+import { accessible, cluster, suite, visit } from './visit.js';
 
 const order = (path) => fetch(cluster.url + path);
 
@@ -142,16 +92,16 @@ suite('100 members', () => fixture(100, 10), () => {
     await accessible(page);
   });
 
-  visit('members are filtered and sorted, and watching needs the token', 'open/', async (page) => {
+  visit('members are filtered and sorted', 'open/', async (page) => {
     await page.getByLabel('Filter members').fill('R03 m3');
     await see(page, '.members', '10 of 10 matching');
     await button(page, 'Name').dblclick();
     await see(page, '.members tr:first-child', 'm39');
     await button(page, 'm39').click();
-    await see(page, '.details', 'Watching needs the token');
+    await see(page, '.details h2', 'm39');
   });
 
-  visit('watched members have a line, and a dead one goes down', `open/#token=${TOKEN}`, async (page) => {
+  visit('watched members have a line, and a dead one goes down', 'open/', async (page) => {
     await order('watch?member=m20');
     for (const name of ['m1', 'm2']) {
       await button(page, name).click();
@@ -196,14 +146,20 @@ suite('100 members', () => fixture(100, 10), () => {
     await Promise.all([page.waitForRequest(/v1\/map/), hide(false)]);
   }, { prepare: (page) => page.clock.install() });
 
-  visit('behind a proxy the page asks for the token, and sends it for events too', 'open/#token=wrong', async (page) => {
-    await see(page, '.login', 'missing or wrong');
+  visit('the page asks for the token, and sends it for events too', 'open/#token=wrong', async (page) => {
+    await see(page, '.login', 'The token is wrong');
     await accessible(page);
     await page.getByLabel('Token').fill(TOKEN);
     await button(page, 'Open').click();
     await see(page, '.events li');
     assert.equal(page.url(), `${cluster.url}open/`);
-  }, { expected: /401/, extraHTTPHeaders: { 'X-Forwarded-For': '192.0.2.1' } });
+  }, { expected: /401/ });
+
+  visit('a program without a token is told what to set', 'closed/', async (page) => {
+    await see(page, '.login [role=alert]', /status\.Options\.Token/);
+    assert.equal(await page.getByLabel('Token').count(), 0, 'fields for a token that cannot help');
+    await accessible(page);
+  }, { expected: /403/ });
 
   visit('without a map the members are still there', 'off/', async (page) => {
     await see(page, '.summary', 'switched off');
@@ -260,6 +216,19 @@ async function pass(page, seconds) {
 }
 
 suite('five members without tags and with long names', () => fixture(5, 0, '1s', CLOUD), () => {
+  visit('the page says while it still reads history', 'open/', async (page) => {
+    await see(page, '.summary.quiet', 'No fault found so far. Based on 10m of probes from 5 members.');
+    await see(page, '.findings .note', 'Still reading the history');
+    await accessible(page);
+    page.history = { history_ns: 6 * 3600e9 };
+    await see(page, '.summary.good', 'No fault found. Based on 6h of probes from 5 members.');
+    assert.equal(await page.locator('.findings .note').count(), 0);
+  }, {
+    prepare: (page) => page.route(/v1\/findings/, (route) => route.fulfill({
+      json: { findings: [], coverage: { members: 5, logs: 5, pending: 0 }, ...(page.history ?? { history_ns: 597e9, more_history: true }) },
+    })),
+  });
+
   visit('each has a row that can be told apart, on a desktop and on a phone, and two fail', 'open/', async (page) => {
     await mapHas(page, 5);
     await Promise.all([2, 4].map((i) => order(`kill?member=${cloud(i)}`)));
@@ -307,19 +276,6 @@ suite('five members without tags and with long names', () => fixture(5, 0, '1s',
         places: [{ group: 'a' }], members: [2], failed: [0], show: 'p50', coverage: {},
         values: btoa(String.fromCharCode(page.code ?? 110)), marks: btoa('\0'), probes: btoa('\x09'),
       },
-    })),
-  });
-
-  visit('the page says while it still reads history', 'open/', async (page) => {
-    await see(page, '.summary.quiet', 'No fault found so far. Based on the probes of 5 members, with 10m of history.');
-    await see(page, '.findings .note', 'Still reading the history');
-    await accessible(page);
-    page.history = { history_ns: 6 * 3600e9 };
-    await see(page, '.summary.good', 'No fault found. Based on the probes of 5 members, with 6h of history.');
-    assert.equal(await page.locator('.findings .note').count(), 0);
-  }, {
-    prepare: (page) => page.route(/v1\/findings/, (route) => route.fulfill({
-      json: { findings: [], coverage: { members: 5, logs: 5, pending: 0 }, ...(page.history ?? { history_ns: 597e9, more_history: true }) },
     })),
   });
 
@@ -371,7 +327,7 @@ suite('five members without tags and with long names', () => fixture(5, 0, '1s',
 // withInfo adds page.extra to the member's answers to GET /v1/info, in place of its own problems.
 const withInfo = (page) =>
   page.route(/v1\/info/, async (route) => {
-    const info = await (await fetch(route.request().url())).json();
+    const info = await (await fetch(route.request().url(), { headers: { Authorization: `Bearer ${TOKEN}` } })).json();
     await route.fulfill({ json: { ...info, problems: undefined, ...page.extra } });
   });
 

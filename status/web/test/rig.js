@@ -6,10 +6,10 @@ import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { chromium } from 'playwright-core';
 
-export const TOKEN = 'se+cret='; // of the fixture
+export const TOKEN = 'secret+of+the+tests='; // of the fixture and the agents
 export const PATIENCE = 90_000; // ms; only a test that fails waits this long
 
-const scratch = mkdtempSync(join(tmpdir(), 'page-'));
+export const scratch = mkdtempSync(join(tmpdir(), 'page-'));
 process.on('exit', () => rmSync(scratch, { recursive: true, maxRetries: 5 }));
 
 // start runs a program, and waits for the address that it prints.
@@ -24,14 +24,17 @@ async function start(program, args, output = 'stdout') {
   return { url, stop };
 }
 
-function run(name, folder, args) {
-  execFileSync('go', ['build', '-o', join(scratch, name), folder], { stdio: 'inherit' });
-  return start(join(scratch, name), args);
+// build returns the path of a Go program, and compiles it on the first call.
+function build(name, folder) {
+  const path = join(scratch, name);
+  if (!existsSync(path)) execFileSync('go', ['build', '-o', path, folder], { stdio: 'inherit' });
+  return path;
 }
 
-export const demo = () => run('memberlist', '../../cmd/memberlist', ['demo', '-page']);
+export const command = () => build('memberlist', '../../cmd/memberlist');
+export const demo = () => start(command(), ['demo', '-page']);
 export const fixture = (members, racks, every = '1s', names = 'm%d') =>
-  run('fixture', './test/fixture', ['-n', members, '-racks', racks, '-every', every, '-names', names]);
+  start(build('fixture', './test/fixture'), ['-n', members, '-racks', racks, '-every', every, '-names', names]);
 
 // The browser can resolve no name, as in a closed network.
 const FLAGS = ['--disable-gpu', '--disable-lcd-text', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'];
