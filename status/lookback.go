@@ -75,7 +75,7 @@ func (r *record) isIn(place linkmap.Place) bool {
 	return place.Group != "" && (strings.HasPrefix(r.Group+"/", place.Group+"/") || r.Group+"/-" == place.Group)
 }
 
-// lastFailure returns the time of the last failure between from and until, or from if there is none.
+// lastFailure returns the time of the last failure between from and until, or else from.
 func lastFailure(records []*record, from, until time.Time) time.Time {
 	last := from
 	for _, r := range records {

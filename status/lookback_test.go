@@ -62,6 +62,9 @@ func TestExplanationOfAPastTime(t *testing.T) {
 		if n := len(then.Evidence); n == 0 || then.Evidence[n-1].At.After(during) {
 			t.Errorf("the evidence at %v is %v; want some, and none that is later", during, then.Evidence)
 		}
+		if got := readUnguarded[status.Map](t, c.server, "/v1/map?"+atParam(during)).Findings; len(got) != 1 {
+			t.Errorf("the map of that time has the findings %+v; want the one about b2", got)
+		}
 
 		c.nodes["b2"].Shutdown()
 		time.Sleep(time.Minute)

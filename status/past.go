@@ -36,7 +36,7 @@ type period struct {
 	findings    []linkmap.Finding
 }
 
-// lastsUntil reports whether the findings of p are still valid at t, unless a later period has begun.
+// lastsUntil reports whether the findings of p are valid at t, unless a later period has begun.
 func (p period) lastsUntil(t time.Time) bool { return t.Sub(p.until) < judgedFor }
 
 func (p *pastFindings) add(now time.Time, findings []linkmap.Finding) {
@@ -83,8 +83,8 @@ func (p pastFindings) at(t time.Time) (findings []linkmap.Finding, unjudged bool
 	return findings, true
 }
 
-// ended returns the last record of the finding with this ID up to time t. It returns nil if there is
-// none, or if the finding still lasted at t.
+// ended returns the last record of the finding with this ID up to time t. It returns nil if there
+// is none, or if the finding still lasted at t.
 func (p pastFindings) ended(id string, t time.Time) *EndedFinding {
 	var next time.Time // when the following period began, unless that is after t
 	for _, then := range slices.Backward(p) {
