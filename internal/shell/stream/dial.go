@@ -200,11 +200,12 @@ func dialerError(ctx context.Context, err error) error {
 var errNoConnection = errors.New("the transport returned neither a connection nor an error")
 
 // noAnswerError says that the other end closed the stream instead of answering. A member does that
-// if the labels differ, or if it uses tlstransport and this node does not. TLS servers do it too.
+// if the labels differ, if it uses tlstransport and this node does not, or if it has too many
+// streams. TLS servers do it too.
 type noAnswerError struct{ cause error }
 
 func (e *noAnswerError) Error() string {
-	return e.cause.Error() + ": the other end closed the stream without an answer; most likely its label or its transport is a different one, or the port belongs to another service, such as HTTPS"
+	return e.cause.Error() + ": the other end closed the stream without an answer; most likely its label or its transport is a different one, or it is at its limit of connections, or the port belongs to another service, such as HTTPS"
 }
 
 func (e *noAnswerError) Unwrap() error { return e.cause }
