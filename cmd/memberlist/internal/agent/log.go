@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/display"
 	"github.com/swimguard/memberlist/internal/httpapi"
 	"github.com/swimguard/memberlist/status"
 )
@@ -39,7 +40,7 @@ func (a *Agent) openLog() error {
 	level.Set(a.o.level)
 	var own, taps slog.Handler = slog.NewTextHandler(errs, &slog.HandlerOptions{Level: level}), slog.NewTextHandler(&a.taps, &slog.HandlerOptions{Level: &a.taps})
 	if a.o.JSON {
-		own = slog.NewJSONHandler(errs, &slog.HandlerOptions{Level: level})
+		own = slog.NewJSONHandler(display.EscapeJSON(errs), &slog.HandlerOptions{Level: level})
 	} else if a.o.serf.invokedAsSerf {
 		a.console.out, a.taps.keep = a.process.Out, level
 		own = lineHandler{level: level, write: a.console.log}
