@@ -1,6 +1,7 @@
 package channel_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,4 +74,32 @@ func TestShutdownDeliversOnlyWhatHasArrived(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 	})
+}
+
+func TestSteadySenderLosesNoAcceptedMessageInAShutdown(t *testing.T) {
+	for _, size := range []int{10, 10_000} {
+		synctest.Test(t, func(t *testing.T) {
+			start := starter(t, nearby, func(*config) {})
+			a := start("a").open()
+			var accepted, arrived atomic.Int64
+			b := start("b").join(a).openWith(func([]byte) { arrived.Add(1) })
+			time.Sleep(5 * time.Second)
+			a.leave()
+			go func() {
+				for a.Send(b.LocalNode(), make([]byte, size)) == nil {
+					accepted.Add(1)
+					time.Sleep(time.Millisecond)
+				}
+			}()
+			time.Sleep(20 * time.Millisecond)
+			began := time.Now()
+			a.Shutdown()
+			took := time.Since(began)
+			time.Sleep(3 * time.Second)
+			if accepted.Load() == 0 || arrived.Load() != accepted.Load() || took >= time.Second {
+				t.Errorf("%d bytes: %d of %d messages have arrived, and Shutdown has taken %v; want all, in under a second",
+					size, arrived.Load(), accepted.Load(), took)
+			}
+		})
+	}
 }
