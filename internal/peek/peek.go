@@ -1,5 +1,6 @@
-// Package peek has what module view uses of package layer. A program may combine the last release of
-// that module with today's library, so these functions must stay. All other code uses package layer.
+// Package peek has what module view uses of package layer. A program may combine the last release
+// of that module with today's library, so these functions must stay. All other code uses package
+// layer.
 package peek
 
 import (

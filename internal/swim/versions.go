@@ -14,9 +14,9 @@ import (
 // KnownFlags. A tail with a wire.Credential is stored like a foreign tail.
 //
 // Package wire uses the flags 2 to 16 for credentials, so the byte is full. FlagChannel must stay
-// out of signedFlags and defaultVersions in package wire, because older members use their own values
-// of these. Further flags go into the key Flags of an alive message. Older members skip that key
-// and do not forward it, so a member must send its record itself, as it does for the channel. A
+// out of signedFlags and defaultVersions in package wire, because all members must agree on these.
+// Further flags go into the key Flags of an alive message. Members that do not know that key skip
+// it and do not forward it, so a member must send its record itself, as it does for the channel. A
 // further layer needs no flag, only a number like wire.LayerChannel.
 const (
 	VersionsLen = 6
