@@ -1,4 +1,5 @@
 # "make test" runs what CI checks of this module, beside the make test and make long of the root. It needs spin and a C compiler.
+# These are the model, random schedules, fuzzing and the race detector.
 GO ?= go
 FUZZTIME ?= 2000x
 
@@ -14,6 +15,7 @@ search:
 race:
 	CGO_ENABLED=1 $(GO) test -race -cpu 1 -gcflags='crypto/internal/fips140/edwards25519/...=-race=false' -count=1 .
 
+# Larger bounds, 5,000 schedules and up to 2,000 members.
 # Takes over an hour. On a virtual clock, one thread needs half the processor time of two.
 full:
 	model/check full
@@ -23,6 +25,7 @@ full:
 	GOMAXPROCS=1 $(GO) test -count=1 -timeout 0 -v . -run TestMassJoin -members 2000
 	GOMAXPROCS=1 $(GO) test -count=1 -timeout 0 -v . -run TestFailover -runs 20 -members 1000
 
+# Tests the roster against a real kube-apiserver and etcd on loopback.
 # Needs etcd, kube-apiserver and kubectl; conda-forge has them as etcd, kubernetes-server and kubernetes-client.
 kubernetes:
 	$(GO) test -count=1 -v ./kubernetes -run TestRealAPIServer -apiserver
