@@ -3,10 +3,10 @@
 package hooks
 
 import (
+	"context"
 	"io"
 	"os"
 	"syscall"
-	"time"
 )
 
 // shell returns the command that runs line in a shell. It needs an sh in the PATH.
@@ -17,7 +17,7 @@ func shell(line string) []string { return []string{"sh", "-c", line} }
 
 func ownGroup() *syscall.SysProcAttr          { return nil }
 func terminateGroup(leader *os.Process) error { return leader.Kill() }
-func killGroup(*os.Process, time.Time)        {}
+func killGroup(context.Context, *os.Process)  {}
 
 // release closes the output pipe of a finished script in the background, once the last process that
 // writes to it has ended. On these systems a read from a pipe cannot be interrupted.

@@ -3,6 +3,7 @@
 package hooks
 
 import (
+	"context"
 	"io"
 	"os"
 	"os/exec"
@@ -17,11 +18,11 @@ func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true
 
 func terminateGroup(leader *os.Process) error { return syscall.Kill(-leader.Pid, syscall.SIGTERM) }
 
-// killGroup waits until all processes of the group have ended, and kills those that remain at the
-// deadline.
-func killGroup(leader *os.Process, deadline time.Time) {
+// killGroup waits until all processes of the group have ended, and kills those that remain when
+// ctx ends.
+func killGroup(ctx context.Context, leader *os.Process) {
 	for syscall.Kill(-leader.Pid, 0) == nil {
-		if time.Now().After(deadline) {
+		if ctx.Err() != nil {
 			syscall.Kill(-leader.Pid, syscall.SIGKILL)
 			return
 		}

@@ -50,7 +50,7 @@ func (r *Runner) run(handler Handler, event *Event, settings Settings) (output [
 	}
 	if timeout > 0 { // the timeout begins now, so a slow start does not shorten it
 		defer time.AfterFunc(timeout, cancel).Stop()
-		defer context.AfterFunc(r.overdue, func() { killGroup(cmd.Process, time.Time{}) })()
+		defer context.AfterFunc(r.overdue, func() { killGroup(r.overdue, cmd.Process) })()
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- children.wait(cmd) }() // ends with the script
@@ -60,7 +60,10 @@ func (r *Runner) run(handler Handler, event *Event, settings Settings) (output [
 		return collect(), errAbandoned
 	}
 	if !terminated.IsZero() {
-		killGroup(cmd.Process, terminated.Add(r.grace))
+		// A zombie stays in the group even after SIGKILL, so r.overdue must end this wait too.
+		grace, stop := context.WithDeadline(r.overdue, terminated.Add(r.grace))
+		defer stop()
+		killGroup(grace, cmd.Process)
 		err = fmt.Errorf("stopped after %s: %v", human.Duration(terminated.Sub(began)), cmd.ProcessState)
 	}
 	return collect(), err

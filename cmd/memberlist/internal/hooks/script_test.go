@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -86,6 +87,31 @@ func TestWholeGroupGetsTermAndThenKill(t *testing.T) { termAndKill(t, time.Secon
 func TestCloseDoesNotWaitForTheWholeGraceTime(t *testing.T) {
 	testkit.Slow(t)
 	termAndKill(t, time.Hour)
+}
+
+// A process that nobody reaps stays in its group, also after SIGKILL.
+func TestCloseDoesNotWaitForAZombie(t *testing.T) {
+	testkit.Slow(t)
+	r := scriptRig(t, `sh:echo $$ >pipe; exec sleep 600`)
+	r.grace = time.Hour
+	syscall.Mkfifo("pipe", 0o600)
+	r.send(serf.UserEvent{})
+	text, err := os.ReadFile("pipe")
+	if err != nil {
+		t.Fatal(err)
+	}
+	zombie := exec.Command("true")
+	zombie.SysProcAttr = ownGroup()
+	fmt.Sscan(string(text), &zombie.SysProcAttr.Pgid)
+	if err := zombie.Start(); err != nil {
+		t.Fatal(err)
+	}
+	reap := time.AfterFunc(10*closeGrace, func() { zombie.Wait() })
+	r.Close(0)
+	if !reap.Stop() {
+		t.Fatal("Close has waited until the zombie was reaped, want it to return after SIGKILL")
+	}
+	zombie.Wait()
 }
 
 func termAndKill(t *testing.T, grace time.Duration) {
