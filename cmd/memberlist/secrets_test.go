@@ -73,6 +73,7 @@ func TestErrorsKeepPathsAndMembersReadable(t *testing.T) {
 		c.start(id, "-join=10.0.0.1")
 		c.check("query uptime -agent http://"+id, exitOK, "2 of 2")
 		c.check("forget "+id, exitNo, id+" is alive")
+		c.check("explain productionwebserverfrankfurt01", exitFailed, "productionwebserverfrankfurt01")
 		c.check("agent -print-config -config 東京データセンター一号機", exitUsage, "東京データセンター一号機")
 		for _, path := range []string{"containers/" + id + "/a.json", "./" + id, id + ".json"} {
 			c.check("agent -print-config -config "+path, exitUsage, path)

@@ -15,15 +15,16 @@ const (
 )
 
 // WithoutSecrets hides the keys and tokens in an error that must quote what was typed, such as the
-// name of a missing file. It takes every long word of only ASCII letters and digits for a secret. A
-// path with a dot or a slash is no such word, and stays readable.
+// name of a missing file. It takes a long word of only ASCII letters and digits for a secret, unless
+// the word is in lower case and not hexadecimal. A path with a dot or a slash stays readable too.
 func WithoutSecrets(text string) string {
 	text = WithoutPaddedKeys(text)
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \n\"'=:;,()", r) }
 	isInNoSecret := func(r rune) bool { return r > unicode.MaxASCII || (!unicode.IsLetter(r) && !unicode.IsDigit(r)) }
 	for _, word := range strings.FieldsFunc(text, isSeparator) {
 		word = strings.TrimLeft(word, "-")
-		if len(word) >= tokenLength && !strings.ContainsFunc(word, isInNoSecret) {
+		isName := word == strings.ToLower(word) && strings.ContainsAny(word, "ghijklmnopqrstuvwxyz")
+		if len(word) >= tokenLength && !isName && !strings.ContainsFunc(word, isInNoSecret) {
 			text = strings.ReplaceAll(text, word, "(hidden)")
 		}
 	}
