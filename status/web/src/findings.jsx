@@ -24,6 +24,8 @@ function summary({ info, poll, roster, problems, alone, unknown, at }) {
   const limit = report.failures_since ? ` This member knows of failures only since ${clock(report.failures_since)}.` : '';
   if (at) return ['good', `No fault was found at that time.${limit}`];
   const basis = `Based on ${report.history_ns ? `${lengthOf(report.history_ns)} of` : 'the'} probes from ${count(report.coverage.logs, 'member')}.`;
+  const suspects = roster.data.filter((m) => m.state === 'suspect').length;
+  if (suspects) return ['quiet', `No fault found so far, but ${count(suspects, 'member')} ${suspects > 1 ? 'are' : 'is'} suspect.`, basis];
   return report.more_history ? ['quiet', `No fault found so far.${limit}`, basis] : ['good', `No fault found.${limit}`, basis];
 }
 

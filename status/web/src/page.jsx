@@ -56,7 +56,7 @@ function Login({ error, retry }) {
   return (
     <form class="card login" onSubmit={submit}>
       <h2>This page needs a token</h2>
-      <p>An agent keeps it in its <code>-token-file</code>. In a program it is <code>Options.Token</code>.</p>
+      <p>An agent keeps it in its <code>-token-file</code>, or prints it in a link at its start. In a program it is <code>Options.Token</code>.</p>
       <p><input name="token" type="password" aria-label="Token" autocomplete="current-password" required /> <button>Open</button></p>
       {wrong && <p class="bad" role="alert">The token is wrong, or has changed.</p>}
     </form>

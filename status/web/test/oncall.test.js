@@ -45,6 +45,18 @@ suite('agents that crash', three, () => {
     prepare: (page) => page.route(/v1\/findings/, async (route) => route.fulfill({ json: { ...(await cluster.read('findings')), findings: [] } })),
   });
 
+  visit('the headline is not green beside a suspect', '', async (page) => {
+    await see(page, 'header', '1 suspect');
+    await see(page, '.summary', /No fault/);
+    assert.match(await textOf(page, '.summary'), /^No fault found so far, but 1 member is suspect/);
+    assert.equal(await page.locator('.summary.good').count(), 0, 'green headlines');
+  }, {
+    prepare: (page) => page.route(/v1\/members/, async (route) => {
+      const members = await cluster.read('members');
+      return route.fulfill({ json: members.map((m) => (m.name === 'c' ? { ...m, state: 'suspect' } : m)) });
+    }),
+  });
+
   visit('after a restart the headline says since when failures are known', '', async (page) => {
     await cluster.crash('c');
     await see(page, '.finding', 'Member c');
