@@ -134,7 +134,8 @@ func TestHungJobCostsOneExpulsionAndOneError(t *testing.T) {
 		}
 		next(c, turns)
 		time.Sleep(10 * time.Minute)
-		if s, errs := hung.Status(), strings.Count(c.log.String(), "level=ERROR"); s.Number != 3 || errs != 1 || !slices.Equal(s.OverdueKeys, []string{key}) {
+		const views = 4 // the first, the join, the standby of the hung member, and its expulsion
+		if s, errs := hung.Status(), strings.Count(c.log.String(), "level=ERROR"); s.Number != views || errs != 1 || !slices.Equal(s.OverdueKeys, []string{key}) {
 			c.Errorf("%d errors; %+v", errs, s)
 		}
 		hung.result <- nil
