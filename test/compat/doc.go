@@ -9,7 +9,7 @@
 //	make full   every proportion of 2 to 12 nodes in every mode: a quarter of
 //	            an hour in memory, hours on sockets
 //	make older  some modes with v0.3.1, and package serfvs with Serf v0.10.1
-//	make previous REV=d8bdde0e
+//	make previous REV=3b943b42
 //	            the sample in memory, with that commit of this library in the place of v0.7.0
 //
 // TestMemory runs whole clusters on a network in memory and a virtual clock, one after the other.

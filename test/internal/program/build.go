@@ -4,7 +4,7 @@
 //
 //	program.Build(program.Member)
 //	program.Build(program.Member, program.Original())
-//	program.Build(program.Member, program.Release("d8bdde0e"))
+//	program.Build(program.Member, program.Release("3b943b42"))
 //
 // The functions that build take no test, because TestMain calls them too. They panic if a step fails.
 package program
