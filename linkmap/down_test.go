@@ -3,6 +3,7 @@ package linkmap
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -39,9 +40,40 @@ func TestCrashesDoNotBlameTheSurvivor(t *testing.T) {
 		var got []string
 		for _, f := range m.Findings() {
 			got = append(got, fmt.Sprint(f.Since.Sub(start), " ", f.Text))
+			if blamed := anyHas(f.Where, m.byName["m0"]); blamed != strings.HasPrefix(f.Text, "this node") {
+				t.Errorf("groups %s, deaths %s: %q is about %v", tt.groups, tt.deaths, f.Text, f.Where)
+			}
 		}
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("groups %s, deaths %s: findings %q, want %q", tt.groups, tt.deaths, got, tt.want)
+		}
+	}
+}
+
+// Each agent decides for itself whether a member has crashed, and they can disagree.
+func TestAgentsRaiseOneAlertWhicheverCrashesTheySaw(t *testing.T) {
+	const dead = 4 // the last members
+	for _, groups := range []string{"aabbbb", "aabbcc", "abccdd", "aabbccdd"} {
+		ids := map[string]bool{}
+		for crashed := range 1 << dead {
+			members := make([]Member, len(groups))
+			for i, group := range groups {
+				members[i] = Member{Name: fmt.Sprint("m", i), Group: string(group)}
+			}
+			for i := range dead {
+				failed := &members[len(members)-dead+i]
+				failed.State = memberlist.StateDead
+				failed.Since = start.Add(time.Duration(i) * time.Second)
+				failed.Crashed = crashed>>i&1 == 1
+			}
+			m := mapOf(members)
+			m.Judge(start.Add(dead * time.Second))
+			for _, a := range m.Judge(start.Add(time.Minute)) {
+				ids[a.ID] = true
+			}
+		}
+		if len(ids) != 1 {
+			t.Errorf("groups %s: the agents raise the alerts %v, want one", groups, ids)
 		}
 	}
 }
