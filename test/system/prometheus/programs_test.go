@@ -22,6 +22,7 @@ import (
 const (
 	rules     = "../../../deploy/prometheus-rules.yml"
 	dashboard = "../../../deploy/grafana-dashboard.json"
+	token     = "a-token-for-tests-only"
 )
 
 func TestMain(m *testing.M) { program.Main(m) }
@@ -59,16 +60,22 @@ func TestEveryQueryOfTheDashboardReturnsData(t *testing.T) {
 	t.Parallel()
 	address := func() string { return fmt.Sprint("127.0.0.1:", testkit.FreePort(t)) }
 	seed := address()
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	must(t, os.WriteFile(tokenFile, []byte(token), 0o600))
+	start := func(flags string) *program.Process {
+		args := append(strings.Fields(flags), "-token-file", tokenFile)
+		return program.Start(t, command(t, program.Agent(), args...))
+	}
 	var targets []string
 	var agents []*program.Process
 	for i, bind := range []string{seed, address(), address(), address()} {
 		targets = append(targets, address())
 		flags := fmt.Sprintf("agent -name n%d -tag rack=r%d -bind %s -join %s -http %s -map always -socket off", i, i/2, bind, seed, targets[i])
-		agents = append(agents, program.Start(t, command(t, program.Agent(), strings.Fields(flags)...)))
+		agents = append(agents, start(flags))
 	}
 	lone := address()
 	flags := fmt.Sprintf("agent -name lone -bind %s -join %s -http %s -socket off", address(), address(), lone)
-	program.Start(t, command(t, program.Agent(), strings.Fields(flags)...))
+	start(flags)
 	web := startPrometheus(t, append(targets, lone))
 
 	awaitData(t, web, "count(memberlist_map_rtt_seconds) >= 8")
@@ -96,7 +103,7 @@ func startPrometheus(t *testing.T, targets []string) string {
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `
 global: {scrape_interval: 1s, evaluation_interval: 1s}
 rule_files: [%q]
-scrape_configs: [{job_name: prod, static_configs: [{targets: ["%s"]}]}]`, rulesPath, strings.Join(targets, `", "`)), 0o600))
+scrape_configs: [{job_name: prod, authorization: {credentials: %q}, static_configs: [{targets: ["%s"]}]}]`, rulesPath, token, strings.Join(targets, `", "`)), 0o600))
 	program.Start(t, server)
 	return web
 }
