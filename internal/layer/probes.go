@@ -22,7 +22,7 @@ func (n *Node) PeerProbes(ctx context.Context, peer string, want []byte) (got []
 	if err != nil {
 		return nil, err
 	}
-	if peer == n.settings.Name {
+	if peer == n.driver.Name() {
 		room := n.settings.PacketRoom()
 		n.driver.Step(func(c *core.Core, now time.Time) { got = c.ReadLog(now, want, room) })
 		return got, nil
