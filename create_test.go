@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -184,6 +185,42 @@ func TestCreateWarnsOfAForgottenAdvertisePort(t *testing.T) {
 		first, _, _ := strings.Cut(warnings, "\n")
 		if got := strings.Contains(first, "AdvertisePort"); got != test.want {
 			t.Errorf("%+v: the first warning names AdvertisePort: %v, want %v\n%s", test, got, test.want, lines.Text())
+		}
+	}
+}
+
+func TestCreateWarnsOfAnAdvertisedAddressThatItDoesNotBind(t *testing.T) {
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(addrs, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.To4() != nil && !network.IP.IsLoopback()
+	})
+	if i < 0 {
+		t.Skip("this host has no IPv4 address beyond loopback")
+	}
+	own := addrs[i].(*net.IPNet).IP.String()
+	for _, test := range []struct {
+		bind, advertise string
+		want            bool
+	}{
+		{"127.0.0.1", own, true},
+		{"127.0.0.1", "127.0.0.1", false},
+		{"127.0.0.1", "203.0.113.77", false}, // behind NAT
+		{"0.0.0.0", own, false},
+		{own, own, false},
+	} {
+		c := nodetest.Loopback("a")
+		lines := nodetest.RecordLog(c)
+		c.BindAddr = test.bind
+		c.AdvertiseAddr = test.advertise
+		c.BindPort = testkit.FreePort(t)
+		c.AdvertisePort = c.BindPort
+		nodetest.Start(t, c)
+		if got := strings.Contains(lines.Text(), "Check BindAddr"); got != test.want {
+			t.Errorf("%+v: a warning names BindAddr: %v, want %v\n%s", test, got, test.want, lines.Text())
 		}
 	}
 }
