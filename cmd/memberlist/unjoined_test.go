@@ -47,8 +47,18 @@ func TestFirstMemberSendsMessages(t *testing.T) {
 		c.start("a", "-join=10.0.0.1,10.0.0.2")
 		time.Sleep(59 * time.Second)
 		c.check("event deploy", exitNo, notJoined)
-		time.Sleep(time.Second)
+		time.Sleep(6 * time.Second) // seeds.Follow begins after 2 s, and decides every 2 s
 		c.check("event deploy", exitOK, "1 member")
+	})
+}
+
+// A seed that runs, but refuses the join, shows that this agent is not the first member.
+func TestMemberThatASeedRefusesSendsNoMessage(t *testing.T) {
+	withEmptyCluster(t, func(c *cluster) {
+		c.start("b", "-plain")
+		c.start("a", "-join=10.0.0.1,10.0.0.2")
+		time.Sleep(5 * time.Minute)
+		c.check("event deploy -agent http://a", exitNo, notJoined)
 	})
 }
 

@@ -7,7 +7,8 @@
 //     first if other seeds are slow, or if many members would join the same one.
 //  4. join.go exchanges member lists and user states, with package pushpull. The seed is now
 //     a member.
-//  5. readiness.go makes the node ready. It also decides when a lone node is the first member.
+//  5. readiness.go makes the node ready, once package firststate allows it. It also decides when a
+//     lone node is the first member. fetch.go gets the user state for a node that no seed answers.
 //
 // If the seed does not answer, or is lost later, it is retried by:
 //
@@ -25,6 +26,7 @@ import (
 
 	"github.com/swimguard/memberlist/internal/resolve"
 	"github.com/swimguard/memberlist/internal/shell/driver"
+	"github.com/swimguard/memberlist/internal/shell/firststate"
 	"github.com/swimguard/memberlist/internal/shell/inbox"
 	"github.com/swimguard/memberlist/internal/shell/life"
 	"github.com/swimguard/memberlist/internal/shell/pushpull"
@@ -45,6 +47,7 @@ type Joiner struct {
 	pushPull *pushpull.Exchanger
 	driver   *driver.Driver
 	inbox    *inbox.Inbox
+	states   *firststate.Wait
 	report   *report.Reporter
 	life     *life.Life
 
@@ -53,7 +56,7 @@ type Joiner struct {
 
 // New returns the Joiner of a node.
 func New(settings Settings, e *pushpull.Exchanger, d *driver.Driver, b *inbox.Inbox, rep *report.Reporter, l *life.Life) *Joiner {
-	return &Joiner{settings: settings, pushPull: e, driver: d, inbox: b, report: rep, life: l}
+	return &Joiner{settings: settings, pushPull: e, driver: d, inbox: b, states: b.FirstStates, report: rep, life: l}
 }
 
 // UntilShutdown returns a child of ctx that also ends at Shutdown, with the cause ErrShutdown. If
