@@ -96,7 +96,11 @@ func candidates(before []string, typed string, std streams) (words []string) {
 	}
 	switch {
 	case strings.HasPrefix(typed, "-"):
-		fs.VisitAll(func(f *flag.Flag) { words = append(words, "-"+f.Name) })
+		fs.VisitAll(func(f *flag.Flag) {
+			if f.Usage != "" { // the help omits the others too
+				words = append(words, "-"+f.Name)
+			}
+		})
 	case previous == "view":
 		return []string{"owner", "found"}
 	case previous == "keys":

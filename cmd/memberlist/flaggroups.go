@@ -12,7 +12,8 @@ import (
 // flagGroup is a heading in the help, with the names of its flags, separated by spaces.
 type flagGroup struct{ title, names string }
 
-// agentFlagGroups lists each of the agent's flags once for the help, the common ones first.
+// agentFlagGroups lists each of the agent's flags once for the help, the common ones first. A flag
+// without a usage text is accepted only for stored settings, and is left out.
 var agentFlagGroups = []flagGroup{
 	{"Common flags", "name bind advertise join label key-file tag http config print-config"},
 	{"Joining and leaving", "iface join-once start-join retry-interval retry-max plain meta leave-timeout leave-on-terminate skip-leave-on-interrupt"},
@@ -22,7 +23,7 @@ var agentFlagGroups = []flagGroup{
 	{"Events, handlers and webhooks", "on on-timeout webhook-key-file stdin user-event-size-limit query-size-limit query-response-size-limit"},
 	{"Logging and metrics", "log json hide-payloads syslog syslog-facility statsd-addr statsite-addr events"},
 	{"Latency map", "map group history map-rate"},
-	{"HTTP API, control socket and RPC", "token-file http-host expect socket socket-group serf-rpc serf-rpc-key-file serf-rpc-key"},
+	{"HTTP API, control socket and RPC", "token-file expect socket socket-group serf-rpc serf-rpc-key-file serf-rpc-key"},
 	{"Other settings from Serf", "protocol enable-compression disable-compression disable-coordinates disable-name-resolution validate-node-names " +
 		"discover mdns-iface mdns-disable-ipv4 mdns-disable-ipv6"},
 	{"Serf's aliases", "broadcast-timeout config-dir config-file encrypt event-handler keyring-file log-level node retry-join role rpc-addr"},

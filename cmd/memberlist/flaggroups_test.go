@@ -13,8 +13,12 @@ func TestHelpShowsEachFlagOnce(t *testing.T) {
 		_, out, _ := runCaptured("help", v.name)
 		fs, _ := v.flags(new(client))
 		for _, name := range option.Names(fs) {
-			if n := strings.Count(out, "\n  -"+name+" ") + strings.Count(out, "\n  -"+name+"\n"); n != 1 {
-				t.Errorf("help %s shows -%s %d times; see flaggroups.go", v.name, name, n)
+			want := 1
+			if name == "http-host" { // accepted only for stored settings
+				want = 0
+			}
+			if n := strings.Count(out, "\n  -"+name+" ") + strings.Count(out, "\n  -"+name+"\n"); n != want {
+				t.Errorf("help %s shows -%s %d times, want %d; see flaggroups.go", v.name, name, n, want)
 			}
 		}
 	}
