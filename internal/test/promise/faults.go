@@ -30,6 +30,8 @@ type Fault struct {
 	Latency time.Duration // that Slow adds in each direction
 	Loss    float64       // that Lossy adds in each direction
 
+	HitsStreams bool // Lossy also loses the segments of TCP connections
+
 	Began, Ended time.Time // Ended is zero while the fault lasts
 }
 
@@ -194,6 +196,9 @@ func (g *Faults) setLinks() {
 					link.Latency += f.Latency
 				case f.Kind == Lossy && f.Hits(a, b):
 					link.Loss += f.Loss * (1 - link.Loss)
+					if f.HitsStreams {
+						link.StreamLoss = link.Loss
+					}
 				}
 			}
 			g.Network.SetLink(a, b, link)
