@@ -9,8 +9,8 @@ import (
 
 // Cell is a summary of the probes from one place to another.
 type Cell struct {
-	// Samples counts the probes whose first ping was answered. Lost counts those in which only a
-	// later ping was answered. Unanswered counts those without any answer.
+	// Samples counts the probes whose first ping was answered. Unanswered counts those that got no
+	// answer at all because a member had failed or left, or is still suspect. Lost counts the rest.
 	Samples    int `json:"samples"`
 	Lost       int `json:"lost"`
 	Unanswered int `json:"unanswered"`
@@ -33,12 +33,16 @@ type Cell struct {
 	// answer.
 	Unreachable bool `json:"unreachable,omitempty"`
 
+	// Outage says that one of the places was down for a time, in which the link was not probed. Loss
+	// leaves that time out. Only a Matrix has it.
+	Outage bool `json:"outage,omitempty"`
+
 	// Usual is the range of P50 over the last day, or zero. A Matrix has it between two groups.
 	Usual Range `json:"usual,omitzero"`
 }
 
-// Loss returns the share of round trips that were lost, from 0 to 1. Probes of dead members do not
-// count.
+// Loss returns the share of probes whose first ping got no ack, from 0 to 1. Unanswered probes do
+// not count, so that a host that fails does not make its group look lossy.
 func (c *Cell) Loss() float64 { return float64(c.Lost) / float64(max(1, c.Samples+c.Lost)) }
 
 // Unusual reports whether P50 is above its usual range.
@@ -50,14 +54,15 @@ func cellOf(epoch time.Time, probes []probe) (cell Cell) {
 	sampled, reached := tick(-1<<31), tick(-1<<31)
 	var last uint8
 	for _, p := range probes {
-		switch p.result {
-		case probelog.First:
+		switch {
+		case p.result == probelog.First:
 			codes = append(codes, p.value)
 			if p.at >= sampled {
 				sampled, last = p.at, p.value
 			}
-		case probelog.None, probelog.NotSent:
+		case p.absent:
 			cell.Unanswered++
+			continue
 		default:
 			cell.Lost++
 		}
@@ -128,7 +133,7 @@ func (m *Map) sortInto(n int, from, until tick, binOf func(prober, target *sourc
 	b.probes = make([]probe, total)
 	m.each(from, until, func(prober, target *source, p *probe) {
 		if i := binOf(prober, target, p.at); i >= 0 {
-			b.probes[b.ends[i]] = *p
+			b.probes[b.ends[i]] = m.shown(prober, target, p)
 			b.ends[i]++
 		}
 	})
@@ -143,11 +148,18 @@ func PairRequest(target string, age time.Duration) []byte {
 
 // PairCell adds up the answer to a PairRequest, which has about 150 probes at most. It fails if got
 // is not such an answer.
-func PairCell(now time.Time, got []byte) (Cell, error) {
+func PairCell(now time.Time, got []byte) (Cell, error) { return PairCellWith(now, got, nil, nil) }
+
+// PairCellWith is like PairCell, but tells failures from loss by the states of the two members, as
+// [Map.SetChanges] takes them.
+func PairCellWith(now time.Time, got []byte, one, other []Change) (Cell, error) {
 	a, err := probelog.DecodeAnswer(probelog.Sample, got)
 	var probes []probe
 	for _, e := range a.Entries {
-		probes = append(probes, newProbe(-ticks(e.Age), e))
+		p := newProbe(-ticks(e.Age), e)
+		at := now.Add(-e.Age)
+		p.absent = !p.answered() && (absent(one, at) || absent(other, at))
+		probes = append(probes, p)
 	}
 	var medians []time.Duration
 	for part := range slices.Chunk(probes, 10) {

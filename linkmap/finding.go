@@ -26,7 +26,7 @@ type Finding struct {
 	Since time.Time `json:"since"`
 
 	Samples   int       `json:"samples"`             // how many probes Loss or RTT is computed from
-	Loss      float64   `json:"loss,omitempty"`      // the share of round trips, from 0 to 1
+	Loss      float64   `json:"loss,omitempty"`      // as Cell.Loss
 	Direction Direction `json:"direction,omitempty"` // in which packets are lost
 
 	RTT   time.Duration `json:"rtt_ns,omitempty"` // the median, if it is Slow

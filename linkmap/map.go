@@ -4,7 +4,7 @@
 // A [Map] has no goroutine, lock, clock or socket. Package [github.com/swimguard/memberlist/status]
 // runs one, and most programs need only that. To run one yourself:
 //
-//	SetMembers                                   whenever they change
+//	SetMembers ► SetChanges                      whenever they change
 //	Requests ► Request.Send ► Handle             ten times a second
 //	Judge                                        every few seconds
 //
@@ -15,6 +15,7 @@ package linkmap
 //
 //	map.go, collect.go   the members' probes, and how they are fetched
 //	cell.go, matrix.go   percentiles and loss; by pair and by time
+//	outage.go            the times in which a link was not probed
 //	finding.go, alert.go what is broken, in words; alerts
 //	down.go, blame.go    failed members; the likeliest cause of lost pings
 //	direction.go         whether pings or acks are lost
@@ -93,6 +94,8 @@ type source struct {
 	slow   bool // reported as a slow host, so link statistics ignore its probes
 	fetch
 
+	changes []Change // the member's states, oldest first
+
 	sent     []probe // the member's own probes, oldest first
 	received []probe // pings to it, oldest first; complete from logFrom to logUntil
 	thinned  tick    // prune has thinned out the sent probes up to this time
@@ -113,6 +116,7 @@ type probe struct {
 	value  uint8
 	result probelog.Result
 	lostOn leg
+	absent bool // set only in copies: it got no answer, and its prober or target was not running
 }
 
 // tick is a time, counted in probelog.Ticks since the map was made. It overflows after six years.
@@ -152,6 +156,7 @@ func (m *Map) SetMembers(members []Member) {
 			s.failures, s.next = 0, time.Time{} // fetch its log at once if it returns
 		}
 		s.Member = member
+		s.changes = []Change{{member.State, member.Since}}
 		s.Group = cmp.Or(groups[cut(s.Group, m.depth)], "left")
 		m.byName[s.Name] = s
 	}

@@ -39,8 +39,8 @@ type View struct {
 	Open        []string // the groups whose members get rows of their own
 	OpenAll     bool
 
-	// Failed has the names of the members that were dead at Until. The Map itself knows only their
-	// present states.
+	// Failed has the names of the members that were dead at Until. Without it only the members
+	// that are still dead count.
 	Failed map[string]bool
 }
 
@@ -57,16 +57,19 @@ type Matrix struct {
 	// for all of them to probe each other.
 	From time.Time
 
-	epoch time.Time
-	bins  bins
-	rows  []matrixRow
-	usual map[link]Range
+	epoch       time.Time
+	from, until tick
+	bins        bins
+	rows        []matrixRow
+	usual       map[link]Range
 }
 
 type matrixRow struct {
 	hash   uint32
 	codes  []byte // the member's last round trip to each hash in roster (source.row)
 	roster []uint32
+
+	outages []outage
 }
 
 // Matrix returns the probes of a view. Members that had left by its end have no place. After
@@ -75,16 +78,22 @@ func (m *Map) Matrix(v View) (*Matrix, error) {
 	matrix := &Matrix{Depth: m.depth, From: v.From, epoch: m.epoch, usual: m.usual.ranges}
 	index := map[Place]int{}
 	rowOf := make([]int, len(m.sources))
+	inside := map[Place][]*source{}
 	for i, s := range m.sources {
+		p := Place{Group: cut(s.Group, cmp.Or(v.Depth, maxDepth))}
+		open := v.OpenAll || slices.Contains(v.Open, p.Group)
+		if open {
+			p.Member = s.Name
+		}
+		inside[p] = append(inside[p], s)
 		gone := s.gone() && !s.Since.After(v.Until)
 		if gone && s.State == memberlist.StateLeft {
 			rowOf[i] = -1
 			continue
 		}
-		p := Place{Group: cut(s.Group, cmp.Or(v.Depth, maxDepth))}
 		row := matrixRow{}
-		if v.OpenAll || slices.Contains(v.Open, p.Group) {
-			p.Member, row.hash = s.Name, s.hash
+		if open {
+			row.hash = s.hash
 			matrix.From = v.Until.Add(-max(v.Until.Sub(v.From), m.round()))
 			// Use source.row only if the view includes the time when the map was made. For later
 			// times, the fetched probes have the same data.
@@ -109,7 +118,12 @@ func (m *Map) Matrix(v View) (*Matrix, error) {
 	if n > MaxPlaces {
 		return nil, ErrTooLarge
 	}
-	matrix.bins = m.sortInto(n*n, m.tick(matrix.From), m.tick(v.Until), func(prober, target *source, _ tick) int {
+	for i, p := range matrix.Places {
+		matrix.rows[i].outages = m.outagesOf(inside[p])
+	}
+	matrix.from = m.tick(matrix.From)
+	matrix.until = m.tick(v.Until)
+	matrix.bins = m.sortInto(n*n, matrix.from, matrix.until, func(prober, target *source, _ tick) int {
 		if rowOf[prober.index] < 0 || rowOf[target.index] < 0 {
 			return -1
 		}
@@ -124,7 +138,16 @@ func (x *Matrix) Cell(from, to int) Cell {
 	a := &x.rows[from]
 	b := &x.rows[to]
 	c := cellOf(x.epoch, probes)
-	c.Unreachable = c.Unreachable || x.Failed[from] == x.Members[from] || x.Failed[to] == x.Members[to]
+	down := x.Failed[from] == x.Members[from] || x.Failed[to] == x.Members[to]
+	if len(a.outages)+len(b.outages) > 0 {
+		past := linkPast{x.from, x.until, [2][]outage{a.outages, b.outages}, probes}
+		c.Outage = past.hasGap()
+		down = down && !past.answeredWhileDown()
+	}
+	c.Unreachable = c.Unreachable || down
+	if c.Unanswered > 0 && min(x.Members[from], x.Members[to]) == 1 {
+		c.Outage = true // of a single member, which need not have been declared dead yet
+	}
 	if x.Places[from].Member == "" && x.Places[to].Member == "" {
 		c.Usual = x.usual[linkOf(x.Places[from].Group, x.Places[to].Group)]
 	} else if len(probes) == 0 && a.codes != nil {
@@ -146,18 +169,32 @@ type Slot struct {
 }
 
 // Series returns the probes from one place to another in n slots of equal length, the oldest first.
+// The slots of an outage are Unreachable. One that still lasts reaches into the future.
 func (m *Map) Series(a, b Place, from, until time.Time, n int) []Slot {
 	var slots []Slot
 	var probes []probe
+	past := linkPast{from: m.tick(from), until: m.tick(until)}
+	for i, p := range []Place{a, b} {
+		if p != (Place{}) {
+			outside := func(s *source) bool { return !p.has(s) }
+			past.ends[i] = m.outagesOf(slices.DeleteFunc(slices.Clone(m.sources), outside))
+		}
+	}
+	hadOutage := len(past.ends[0])+len(past.ends[1]) > 0
+	length := until.Sub(from) / time.Duration(max(1, n))
 	for i := range n {
-		length := until.Sub(from) / time.Duration(n)
 		s := Slot{Until: from.Add(time.Duration(i+1) * length)}
 		begin := m.tick(s.Until.Add(-length))
 		end := m.tick(s.Until)
 		probes = probes[:0]
 		m.each(begin, end, func(prober, target *source, p *probe) {
-			if a.has(prober) && b.has(target) {
-				probes = append(probes, *p)
+			if !a.has(prober) || !b.has(target) {
+				return
+			}
+			probes = append(probes, m.shown(prober, target, p))
+			// If one place lies in the other, the probes inside it say nothing about its outage.
+			if hadOutage && !(b.has(prober) && a.has(target)) {
+				past.probes = append(past.probes, *p)
 			}
 		})
 		s.Cell = cellOf(m.epoch, probes)
@@ -169,6 +206,13 @@ func (m *Map) Series(a, b Place, from, until time.Time, n int) []Slot {
 			s.Usual = m.usual.ranges[linkOf(a.Group, b.Group)]
 		}
 		slots = append(slots, s)
+	}
+	for _, o := range past.outages() {
+		for i, s := range slots {
+			if o.from <= m.tick(s.Until) && o.until > m.tick(s.Until.Add(-length)) {
+				slots[i].Unreachable = true
+			}
+		}
 	}
 	return slots
 }

@@ -16,12 +16,12 @@ type Peer struct {
 	deviation time.Duration
 	samples   int
 	probes    int    // how many bits of lost are valid
-	lost      uint32 // a bit for each recent answered probe: 1 if its first ping was lost
+	lost      uint32 // a bit for each recent probe: 1 if its first ping was lost
 	slowSince time.Time
 }
 
-// Loss returns the share of lost round trips among the last 32 probes that were answered, and the
-// number of these probes.
+// Loss returns the share of the last 32 probes whose first ping got no ack, and the number of these
+// probes. Begin with a new Peer when a member returns from a failure, which is no loss.
 func (p *Peer) Loss() (share float64, probes int) {
 	return float64(bits.OnesCount32(p.lost)) / float64(max(1, p.probes)), p.probes
 }
@@ -41,7 +41,7 @@ func (p *Peer) Usual() Range {
 // Add takes a probe of the member, and reports whether its round trip is above the usual range. If
 // all round trips stay slow for hours, they become the usual ones.
 func (p *Peer) Add(probe memberlist.Probe) (slow bool) {
-	if probe.Result >= memberlist.ProbeNone {
+	if probe.Result >= memberlist.ProbeReceived {
 		return false
 	}
 	p.lost <<= 1

@@ -99,6 +99,20 @@ const (
 	unreachableAfter = 4
 )
 
+// Telling outages from loss.
+const (
+	// A member may have stopped up to detectionTime before it is suspected or declared dead. A
+	// probe that began while it was down may end up to returnTime after its return.
+	detectionTime = 2 * time.Minute
+	returnTime    = 10 * time.Second
+
+	// Members that are cut off together are declared dead within about detectionSpread.
+	detectionSpread = 30 * time.Second
+
+	// logError is how inexact the time of a fetched probe may be.
+	logError = time.Second
+)
+
 // Finding failed members and loss. A bad probe is one whose first ping got no ack. blame.go
 // explains the score.
 const (

@@ -128,6 +128,7 @@ func (s *Server) judgeLocked(now time.Time, force bool) {
 	members := s.mapMembers()
 	c.version = version
 	c.links.SetMembers(members)
+	c.links.SetChanges(s.mapChanges())
 	c.members = c.links.Coverage(now, 0).Members
 	alerts := c.links.Judge(now)
 	j := &judgement{c.links.Findings(), map[string]int{}}

@@ -3,7 +3,6 @@ package status
 import (
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/swimguard/memberlist"
@@ -44,59 +43,31 @@ func evidenceUntil(evidence []memberlist.Evidence, t time.Time) []memberlist.Evi
 	return slices.DeleteFunc(slices.Clone(evidence), func(e memberlist.Evidence) bool { return e.At.After(t) })
 }
 
-// markOutages sets Unreachable in the slots during which all members of a place were failed. The
-// probes do not show that, because failed members are not probed. The first slot starts at begin.
-func (m *members) markOutages(place linkmap.Place, begin time.Time, slots []linkmap.Slot) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var inside []*record
-	for _, r := range m.byName {
-		if r.isIn(place) {
-			inside = append(inside, r)
+// mapChanges returns the states for Map.SetChanges, of the members that have had more than one.
+func (s *Server) mapChanges() map[string][]linkmap.Change {
+	suspects := s.suspects()
+	s.members.mu.Lock()
+	defer s.members.mu.Unlock()
+	all := map[string][]linkmap.Change{}
+	for name, r := range s.members.byName {
+		if since, suspect := suspects[name]; suspect && !r.gone() {
+			all[name] = append(r.mapChanges(), linkmap.Change{State: memberlist.StateSuspect, At: since})
+		} else if len(r.changes) > 1 {
+			all[name] = r.mapChanges()
 		}
 	}
-	for i := range slots {
-		if begin.After(time.Now()) {
-			return
-		}
-		if allFailed(inside, lastFailure(inside, begin, slots[i].Until)) {
-			slots[i].Unreachable = true
-		}
-		begin = slots[i].Until
-	}
+	return all
 }
 
-// isIn reports whether the member is in a group of the map, or is the member that place names.
-func (r *record) isIn(place linkmap.Place) bool {
-	if place.Member != "" {
-		return r.Name == place.Member
-	}
-	// The map calls the members of a zone that have no rack "ZONE/-".
-	return place.Group != "" && (strings.HasPrefix(r.Group+"/", place.Group+"/") || r.Group+"/-" == place.Group)
-}
-
-// lastFailure returns the time of the last failure between from and until, or else from.
-func lastFailure(records []*record, from, until time.Time) time.Time {
-	last := from
-	for _, r := range records {
-		for _, c := range r.changes {
-			if c.state == memberlist.StateDead && c.at.After(last) && !c.at.After(until) {
-				last = c.at
-			}
+// mapChanges returns a copy of the record's changes. An unknown state counts as left, which is
+// neither loss nor an outage, and does not hide the outage of a group.
+func (r *record) mapChanges() []linkmap.Change {
+	all := make([]linkmap.Change, len(r.changes))
+	for i, c := range r.changes {
+		all[i] = linkmap.Change{State: c.state, At: c.at}
+		if c.state == stateUnknown {
+			all[i].State = memberlist.StateLeft
 		}
 	}
-	return last
-}
-
-// allFailed reports whether at time t one of the members was failed, and none was alive.
-func allFailed(records []*record, t time.Time) bool {
-	failed := false
-	for _, r := range records {
-		c, known := r.changeBefore(t)
-		if known && c.state == memberlist.StateAlive {
-			return false
-		}
-		failed = failed || c.state == memberlist.StateDead
-	}
-	return failed
+	return all
 }

@@ -2,6 +2,8 @@ package status_test
 
 import (
 	"encoding/json"
+	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -128,6 +130,78 @@ func TestHistoryShowsAnOutageWithoutProbes(t *testing.T) {
 			if got != want {
 				t.Errorf("%s: the unreachable slots are %s, want %s", ends, got, want)
 			}
+		}
+	})
+}
+
+func TestRackThatWasCutOffHasAnOutageOnlyToTheOthers(t *testing.T) {
+	inRacks(t, status.Options{Map: status.MapAlways}, func(t *testing.T, c *racks) {
+		c.Partition([]string{"b1", "b2", "b3"})
+		time.Sleep(2 * time.Minute)
+		c.Heal()
+		time.Sleep(2 * time.Minute)
+		m := read[status.Map](c, "/v1/map?show=loss")
+		metrics := c.request("/metrics").Body.String()
+		for i, marks := range m.Marks {
+			from, to := m.Places[i/3].Group, m.Places[i%3].Group
+			series := fmt.Sprintf("memberlist_map_loss_ratio{from=%q,to=%q} ", from, to)
+			got := fmt.Sprint(marks, m.Values[i], strings.Contains(metrics, series))
+			want := "0 0 true"
+			if (from == "b") != (to == "b") {
+				want = fmt.Sprint(status.MarkOutage, 255, false)
+			}
+			if got != want {
+				t.Errorf("%s to %s: the marks, the value and whether it has a metric are %s, want %s", from, to, got, want)
+			}
+		}
+		for ends, want := range map[string]bool{"to_group=b": true, "from_group=b&to_group=b": false, "from=b1&to=b2": false} {
+			slots := read[[]linkmap.Slot](c, "/v1/history?since=5m&slots=5&"+ends)
+			if got := slots[2].Unreachable; got != want {
+				t.Errorf("%s: in the second minute of the cut, unreachable is %v, want %v", ends, got, want)
+			}
+		}
+	})
+}
+
+func TestHostThatFailsIsNoLoss(t *testing.T) {
+	inRacks(t, status.Options{Map: status.MapAlways}, func(t *testing.T, c *racks) {
+		c.Partition([]string{"b2"})
+		for second := range 90 {
+			time.Sleep(time.Second)
+			if second == 60 {
+				c.Heal()
+			}
+			for i, cell := range read[status.Map](c, "/v1/map?cells=yes&since=1m&wait=0s").Cells {
+				if cell.Loss() > 0.02 || cell.Outage {
+					t.Fatalf("after %d s, cell %d is %+v; want no outage, and a loss of at most 2 %%", second, i, cell)
+				}
+			}
+		}
+		if pair := read[status.Pair](c, "/v1/pair?from=b2&to=c1"); pair.There.Lost+pair.Back.Lost > 0 {
+			t.Errorf("the logs of the pair have %+v and %+v; want no lost probe", pair.There, pair.Back)
+		}
+	})
+}
+
+func TestShortCutIsTheSameLossEverywhere(t *testing.T) {
+	inRacks(t, status.Options{Map: status.MapAlways}, func(t *testing.T, c *racks) {
+		// The probe that is in flight, or the next one, gets no answer at all.
+		c.Partition([]string{"a1"})
+		time.Sleep(2500 * time.Millisecond)
+		c.Heal()
+		time.Sleep(20 * time.Second)
+		m := read[status.Map](c, "/v1/map?by=member&cells=yes")
+		total := 0
+		for i, member := range c.server.Members()[1:] {
+			inTable := int(math.Round(member.Loss * float64(member.Probes)))
+			inPair := read[status.Pair](c, "/v1/pair?to="+member.Name).There.Lost
+			if inMap := m.Cells[1+i].Lost; inMap != inTable || inPair != inTable {
+				t.Errorf("%s has lost %d probes in the map, %d in the table and %d as a pair; want the same", member.Name, inMap, inTable, inPair)
+			}
+			total += inTable
+		}
+		if total == 0 {
+			t.Error("no probe counts as lost; want those of the cut")
 		}
 	})
 }

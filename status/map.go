@@ -25,21 +25,33 @@ type Report struct {
 	MoreHistory bool          `json:"more_history,omitempty"`
 
 	// Unjudged says that the findings of a past time were asked for, and that the map was not
-	// collected then.
+	// collected then, or that they are no longer kept.
 	Unjudged bool `json:"unjudged,omitempty"`
 
 	// FailuresSince is when the Server first saw another member, or zero. It does not know of
 	// members that failed earlier.
 	FailuresSince time.Time `json:"failures_since,omitzero"`
 
-	// Ended is the finding whose ID the parameter ended names. It is nil if that finding still
-	// lasts, or if the Server has no record of it.
-	Ended *EndedFinding `json:"ended,omitempty"`
+	// The parameters ended and since name a fault by the ID and the Since of a finding. Without since
+	// it is the last one with that ID. If it still Lasts, it is among Findings, perhaps with another
+	// Since. Otherwise it has Ended, unless the Server has no record of it. Breaks are the times in
+	// between in which the map did not find it.
+	Ended  *EndedFinding `json:"ended,omitempty"`
+	Lasts  bool          `json:"lasts,omitempty"`
+	Breaks []Break       `json:"breaks,omitempty"`
 }
 
-// EndedFinding is a finding as the map last reported it.
+// Break is a time in which a fault was not found. Loss that returns within a minute of its alert
+// is still the same fault.
+type Break struct {
+	From  time.Time `json:"from"`
+	Until time.Time `json:"until"`
+}
+
+// EndedFinding is a finding as the map reported it at its worst, which was at the time Worst.
 type EndedFinding struct {
 	linkmap.Finding
+	Worst    time.Time `json:"worst"`
 	LastSeen time.Time `json:"last_seen"`
 
 	// Until is when the map no longer found it. It is zero if the map was not collected right after
@@ -79,6 +91,7 @@ const (
 	MarkLast                    // too few samples for P50; the value is the newest one
 	MarkGuessed                 // no sample; the value comes from network coordinates
 	MarkLossy                   // at least three pings, and one in twenty, were lost
+	MarkOutage                  // as linkmap.Cell.Outage; the loss has no value, unless it is lossy
 )
 
 const (
@@ -95,10 +108,11 @@ const (
 	fewMembers = 16
 )
 
-// serveFindings is GET /v1/findings?at=TIME&ended=ID&wait=3s.
+// serveFindings is GET /v1/findings?at=TIME&ended=ID&since=TIME&wait=3s.
 func (s *Server) serveFindings(r *http.Request) (report any, err error) {
 	p := httpapi.ParamsOf(r)
 	at := p.Time("at", time.Time{})
+	since := p.Time("since", time.Time{})
 	wait := p.Duration("wait", defaultWait, maxWait)
 	if p.Err != nil {
 		return nil, p.Err
@@ -109,7 +123,7 @@ func (s *Server) serveFindings(r *http.Request) (report any, err error) {
 			found.Findings, found.Unjudged = s.collector.past.at(at)
 		}
 		if p.Has("ended") {
-			found.Ended = s.collector.past.ended(p.Get("ended"), cmp.Or(at, time.Now()))
+			s.collector.past.describe(&found, p.Get("ended"), since, cmp.Or(at, time.Now()))
 		}
 		report = found
 	})
@@ -146,6 +160,7 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 			view.Failed[then.Name] = then.State == "failed"
 		}
 	}
+	past := params.Has("at") && view.Until.Before(time.Now())
 	shown := time.Since(view.From)
 	var matrix *linkmap.Matrix
 	var err error
@@ -164,7 +179,7 @@ func (s *Server) serveMap(r *http.Request) (any, error) {
 		if err != nil {
 			return nil, httpapi.Errorf(http.StatusBadRequest, "%v", err)
 		}
-		answer.fill(matrix, detailed && len(matrix.Places) <= maxDetailed)
+		answer.fill(matrix, past, detailed && len(matrix.Places) <= maxDetailed)
 		if s.o.Serf != nil && answer.Show == "p50" && !params.Has("at") {
 			answer.guess(s.o.Serf.GetCachedCoordinate)
 		}
@@ -183,7 +198,9 @@ func (m *members) groupsSayLittle(o *Options, fit int) bool {
 	return len(all) <= fit && (oneGroup || fewByNetwork)
 }
 
-func (m *Map) fill(x *linkmap.Matrix, detailed bool) {
+// fill writes the cells of x. Those of the past get no usual range, because the map knows only the
+// present one.
+func (m *Map) fill(x *linkmap.Matrix, past, detailed bool) {
 	n := len(x.Places)
 	m.From = x.From
 	m.Depth = x.Depth
@@ -195,6 +212,9 @@ func (m *Map) fill(x *linkmap.Matrix, detailed bool) {
 	m.Probes = make([]byte, n*n)
 	for i := range n * n {
 		c := x.Cell(i/n, i%n)
+		if past {
+			c.Usual = linkmap.Range{}
+		}
 		m.Values[i], m.Marks[i] = encode(&c, m.Show)
 		m.Probes[i] = byte(min(c.Samples+c.Lost+c.Unanswered, math.MaxUint8))
 		if detailed {
@@ -203,6 +223,12 @@ func (m *Map) fill(x *linkmap.Matrix, detailed bool) {
 	}
 }
 
+func isLossy(c *linkmap.Cell) bool { return c.Lost >= 3 && c.Loss() >= 0.05 }
+
+// showsLoss reports whether the loss of c is worth a figure. After an outage, a low one would make
+// the link look perfect.
+func showsLoss(c *linkmap.Cell) bool { return c.Samples+c.Lost > 0 && (!c.Outage || isLossy(c)) }
+
 func encode(c *linkmap.Cell, show string) (value, marks byte) {
 	if c.Unreachable {
 		marks |= MarkUnreachable
@@ -210,13 +236,18 @@ func encode(c *linkmap.Cell, show string) (value, marks byte) {
 	if c.Unusual() {
 		marks |= MarkUnusual
 	}
-	if c.Lost >= 3 && c.Loss() >= 0.05 {
+	if isLossy(c) {
 		marks |= MarkLossy
+	}
+	if c.Outage {
+		marks |= MarkOutage
 	}
 	rtt := c.P50
 	switch {
-	case show == "loss" && c.Samples+c.Lost > 0:
+	case show == "loss" && showsLoss(c):
 		return byte(math.Round(probelog.MaxCode * math.Sqrt(c.Loss()))), marks
+	case show == "loss":
+		return probelog.NoCode, marks
 	case show == "p90":
 		rtt = c.P90
 	case show == "p99":
@@ -245,11 +276,11 @@ func (m *Map) guess(coordinateOf func(name string) (*coordinate.Coordinate, bool
 	for i := range n * n {
 		from := at[i/n]
 		to := at[i%n]
-		blank := m.Probes[i] == 0 && m.Marks[i] == 0
+		blank := m.Probes[i] == 0 && m.Marks[i]&^MarkOutage == 0
 		bothPlaced := from != nil && to != nil
 		if blank && bothPlaced && from != to {
 			m.Values[i] = probelog.Code(from.DistanceTo(to))
-			m.Marks[i] = MarkGuessed
+			m.Marks[i] |= MarkGuessed
 		}
 	}
 }
@@ -267,11 +298,18 @@ func (s *Server) serveHistory(r *http.Request) (any, error) {
 	if p.Err != nil {
 		return nil, p.Err
 	}
+	past := p.Has("at") && until.Before(time.Now())
 	var series []linkmap.Slot
 	read := func(links *linkmap.Map, _ Report) { series = links.Series(from, to, begin, until, slots) }
 	return s.compute(r, time.Since(begin), wait, read, func(*http.Request) (any, error) {
-		s.members.markOutages(from, begin, series)
-		s.members.markOutages(to, begin, series)
+		for i, slot := range series {
+			if begin.After(time.Now()) {
+				series[i].Cell = linkmap.Cell{} // nobody knows whether an outage will last
+			} else if past {
+				series[i].Usual = linkmap.Range{} // as in fill
+			}
+			begin = slot.Until
+		}
 		return series, nil
 	})
 }

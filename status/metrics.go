@@ -143,11 +143,11 @@ func (c *collector) groups() *linkmap.Matrix {
 }
 
 // writeGroups writes the round trips and the loss between each pair of groups. It leaves out values
-// that have too few samples.
+// that have too few samples, and those that the map does not show.
 func writeGroups(out *exposition, x *linkmap.Matrix) {
 	var loss exposition
 	out.family("memberlist_map_rtt_seconds", "gauge", "Round trips between two groups in the last ten minutes.")
-	loss.family("memberlist_map_loss_ratio", "gauge", "Share of the round trips between two groups that were lost in the last ten minutes.")
+	loss.family("memberlist_map_loss_ratio", "gauge", "Share of the probes between two groups whose first ping got no ack, in the last ten minutes.")
 	for i, from := range x.Places {
 		for j, to := range x.Places {
 			c := x.Cell(i, j)
@@ -157,7 +157,7 @@ func writeGroups(out *exposition, x *linkmap.Matrix) {
 					out.line("", pair+label("quantile", quantiles[q]), rtt.Seconds())
 				}
 			}
-			if c.Samples+c.Lost > 0 {
+			if showsLoss(&c) {
 				loss.line("", pair, c.Loss())
 			}
 		}

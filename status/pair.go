@@ -72,8 +72,10 @@ func (s *Server) servePair(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	changes := s.mapChanges()
 	read := func(prober, target Member) *linkmap.Cell {
-		if c, err := linkmap.PairCell(time.Now(), s.ask(r.Context(), prober.Name, linkmap.PairRequest(target.Name, since))); err == nil {
+		got := s.ask(r.Context(), prober.Name, linkmap.PairRequest(target.Name, since))
+		if c, err := linkmap.PairCellWith(time.Now(), got, changes[from.Name], changes[to.Name]); err == nil {
 			return &c
 		}
 		return nil
