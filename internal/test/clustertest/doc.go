@@ -28,4 +28,6 @@
 //	programs_test.go   the usual ways in which programs keep a list of their own
 //	rules_test.go      the rules that hold in every case
 //	dns_test.go        host names for Join
+//
+// Each file promise_*_test.go has the random test of one promise: see package promise.
 package clustertest
