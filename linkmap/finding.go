@@ -70,7 +70,11 @@ func (m *Map) Findings() []Finding { return slices.Clone(m.findings) }
 
 // id returns f.ID if that is already set, and otherwise builds an ID from the kind and places of f.
 func (f *Finding) id() string {
-	return cmp.Or(f.ID, strings.TrimSpace(fmt.Sprint(f.Kind, " ", names(f.Where), " ", names(f.Other))))
+	ends := []string{names(f.Where), names(f.Other)}
+	if f.Kind == Split {
+		slices.Sort(ends) // each side sees the other as Where, and both must raise the same alert
+	}
+	return cmp.Or(f.ID, strings.TrimSpace(fmt.Sprint(f.Kind, " ", ends[0], " ", ends[1])))
 }
 
 func names(places []Place) string {
