@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -41,8 +42,9 @@ func (c *client) connect() (err error) {
 		return nil
 	}
 	c.agent = cmp.Or(c.agent, usertext.Value(os.Getenv("MEMBERLIST_AGENT")))
+	c.agent, c.token, _ = strings.Cut(c.agent, "#token=")
 	if strings.Contains(c.agent, "://") {
-		c.agent, c.token, _ = strings.Cut(c.agent, "#token=")
+		c.agent = withoutUserAndFragment(c.agent)
 		c.base = strings.TrimSuffix(c.agent, "/")
 		c.token = cmp.Or(c.token, usertext.Secret(os.Getenv("MEMBERLIST_TOKEN")))
 		c.transport = cmp.Or(c.transport, http.DefaultTransport)
@@ -63,6 +65,16 @@ func (c *client) connect() (err error) {
 		return new(net.Dialer).DialContext(ctx, "unix", c.agent)
 	}}
 	return nil
+}
+
+// urlUser matches the user of a URL. A key in base64 may have slashes, but ends with its padding.
+var urlUser = regexp.MustCompile(`://([^/]*|[\w+/]*=)@`)
+
+// withoutUserAndFragment removes the parts of a URL that may hold a secret, and that no request
+// uses. It does not parse the URL, because the error for an invalid one quotes it too.
+func withoutUserAndFragment(url string) string {
+	url, _, _ = strings.Cut(url, "#")
+	return urlUser.ReplaceAllString(url, "://")
 }
 
 var errTimeout = errors.New("-timeout has passed")

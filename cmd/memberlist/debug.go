@@ -39,6 +39,9 @@ but no keys, tokens, handlers, webhook addresses or payloads.`,
 		option.Time(fs, &profileFor, "for", 10*time.Second, 0, time.Minute, "profile the CPU for this `time`")
 		path := fs.String("o", "memberlist-debug.tar.gz", "the `file` to write")
 		return func(c *client, _ []string) error {
+			if err := option.RefuseSecret("-o", *path); err != nil {
+				return usagef("%v", err)
+			}
 			files, missing, err := c.gather(profileFor)
 			if err != nil {
 				return err

@@ -43,6 +43,9 @@ Up to 16 members without tags, or in one group, get a row each, unless -by, -ope
 		picture := fs.String("png", "", "write the map as a picture to this `file`")
 		limited := forFlag(fs)
 		return func(c *client, _ []string) error {
+			if err := option.RefuseSecret("-png", *picture); err != nil {
+				return usagef("%v", err)
+			}
 			ctx, cancel := limited()
 			defer cancel()
 			if _, ends := ctx.Deadline(); ends && every == 0 {

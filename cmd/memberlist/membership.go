@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist/cmd/memberlist/internal/agent"
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 )
 
 var joinSubcommand = subcommand{
@@ -13,6 +14,9 @@ var joinSubcommand = subcommand{
 	help: "Makes the agent join the members at host[:port]. It fails if none answers; the\nagent then goes on trying in the background.",
 	define: func(*flag.FlagSet) action {
 		return func(c *client, args []string) error {
+			if err := option.RefuseSecret("ADDRESS", args...); err != nil {
+				return usagef("%v", err)
+			}
 			return c.callAndPrint("POST /v1/agent/join", agent.JoinRequest{Addresses: args})
 		}
 	},

@@ -40,7 +40,7 @@ func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
 		return errors.New("-require-identity with -authority needs -certificate: see memberlist help authority")
 	}
 	startWouldMakeFile := checkOnly && o.certificate == "" && isMissing(o.file)
-	if startWouldMakeFile && !usertext.LooksLikeKey(o.file) {
+	if startWouldMakeFile {
 		if err := o.cannotMake(checkDirectoryOf(o.file)); err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (o *identityOptions) apply(c *memberlist.Config, checkOnly bool) error {
 // file the agent could not read.
 func (o *identityOptions) read(checkOnly bool) (*memberlist.Identity, error) {
 	switch _, err := os.Stat(o.file); {
-	case !errors.Is(err, os.ErrNotExist), usertext.LooksLikeKey(o.file):
+	case !errors.Is(err, os.ErrNotExist):
 	case o.certificate != "":
 		return nil, hostError{fmt.Errorf(`%s is missing, and -certificate fits no other key; restore the file, or make a new one with "memberlist identity" and have it signed`, o.file)}
 	case checkOnly:

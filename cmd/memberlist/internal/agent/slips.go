@@ -1,11 +1,14 @@
 package agent
 
 import (
+	"cmp"
+	"flag"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/swimguard/memberlist/cmd/memberlist/internal/option"
 	"github.com/swimguard/memberlist/internal/usertext"
 )
 
@@ -35,25 +38,31 @@ func checkValue(flag, own, value string, attached bool) error {
 // file of settings. Its error gives only the word's position, because the word may be a secret.
 func checkStray(position int, word string) error {
 	word = usertext.Value(word)
-	if keyFlag.MatchString("-"+word) || usertext.LooksLikeKey(word) || strings.HasSuffix(word, ".json") {
+	if keyFlag.MatchString("-"+word) || usertext.LooksLikeSecret(word) || strings.HasSuffix(word, ".json") {
 		return fmt.Errorf("argument %d looks like a key or its flag, or like a file of settings, but belongs to no flag; a flag begins with a plain dash, and stands before --", position)
 	}
 	return nil
 }
 
-// checkMisplacedKeys refuses a key in base64 as the value of a flag whose errors quote only a part
-// of the value, in which the key could not be recognised and hidden.
-func (o *Options) checkMisplacedKeys() error {
-	isKey := func(text string) bool {
-		key, _, isPadded := strings.Cut(text, "=")
-		return isPadded && !strings.Contains(key, " ") && usertext.LooksLikeKey(key)
-	}
-	for flag, values := range map[string][]string{"on": o.on.texts, "socket": {o.socket}, "snapshot": {o.serf.conf.SnapshotPath}} {
-		if slices.ContainsFunc(values, isKey) {
-			return fmt.Errorf("-%s: that looks like a key, which belongs into the file of -key-file", flag)
+// takesRandomText has the flags whose value may look like a secret: because it is one, or a public
+// key, or a text that the user chooses freely and the agent sends to all members.
+var takesRandomText = []string{"key", "serf-rpc-key", "certificate", "authority", "name", "label", "meta", "tag"}
+
+// checkMisplacedSecrets refuses a key or a token as the value of any other flag.
+func (l layers) checkMisplacedSecrets() (err error) {
+	l.flags.VisitAll(func(f *flag.Flag) {
+		values := []string{f.Value.String()}
+		switch {
+		case slices.Contains(takesRandomText, f.Name):
+			return
+		case f.Name == "on":
+			values = l.o.on.texts // a command may have a secret among its arguments
+		case !isSingle(f):
+			values = usertext.List(f.Value.String())
 		}
-	}
-	return nil
+		err = cmp.Or(err, option.RefuseSecret("-"+f.Name, values...))
+	})
+	return err
 }
 
 // isSecretsName reports whether a tag has the name of one of Serf's secret settings. A misplaced

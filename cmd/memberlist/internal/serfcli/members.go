@@ -93,6 +93,9 @@ var joinSubcommand = subcommand{
 			if len(args) == 0 {
 				return misuse("At least one address to join must be specified.")
 			}
+			if err := option.RefuseSecret("address", args...); err != nil {
+				return err
+			}
 			var reply struct{ Num int }
 			err := s.call("join", fields{"Existing": args, "Replay": *replay}, &reply, "Error joining the cluster")
 			return s.sayIfDone(err, "Successfully joined cluster by contacting %d nodes.", reply.Num)

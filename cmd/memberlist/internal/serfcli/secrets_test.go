@@ -18,3 +18,12 @@ func TestErrorsShowNoMisplacedKey(t *testing.T) {
 		}
 	}
 }
+
+// The agent would take the part before a slash for a name, and its error would quote the rest.
+func TestJoinRefusesAKey(t *testing.T) {
+	var printed strings.Builder
+	Run([]string{"join", "-rpc-addr", "127.0.0.1:0", "sqe/xldreIdvmSWWhcViYg=="}, &printed, &printed, nil)
+	if want := "looks like a key"; !strings.Contains(printed.String(), want) {
+		t.Errorf("serf join prints %q, want %q in it", &printed, want)
+	}
+}
