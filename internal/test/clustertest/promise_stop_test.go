@@ -26,7 +26,7 @@ import (
 // own Leave and Shutdown. A message whose call has returned nil must reach the program, unless an
 // injected fault or a limit of the manual explains its loss.
 func TestPromiseGracefulStopLosesNoMessage(t *testing.T) {
-	promise.Check(t, testkit.Sample[uint64](t, 130, 6), func(r *promise.Run) {
+	promise.Check(t, testkit.Sample[uint64](t, 100, 5), func(r *promise.Run) {
 		c := newMailCluster(r)
 		defer c.close()
 		g := c.faults

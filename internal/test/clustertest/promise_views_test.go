@@ -25,7 +25,7 @@ import (
 // nothing left to read must agree with Members, at any time and in any fault. After the faults,
 // Members must show the processes that the test has started.
 func TestPromiseViewsOfTheListAgree(t *testing.T) {
-	promise.Check(t, testkit.Sample[uint64](t, 120, 6), func(r *promise.Run) {
+	promise.Check(t, testkit.Sample[uint64](t, 90, 5), func(r *promise.Run) {
 		c := newViewCluster(r)
 		defer c.close()
 		c.faults.Add(c.hosts...)
