@@ -10,10 +10,10 @@ import (
 // upgradeSteps matches the lists below the headings "Upgrade steps" of a changelog.
 var upgradeSteps = regexp.MustCompile(`(?m)^### Upgrade steps.*\n(?:(?:[^#\n].*)?\n)*`)
 
-// hasNewStep reports whether an upgrade step names the subject as code. The steps that the changelog
-// of the release has already do not count.
+// hasNewStep reports whether an upgrade step names the subject as code. Only the newest list counts,
+// without the steps that the changelog of the release has already.
 func hasNewStep(released, now, subject string) bool {
-	for step := range strings.Lines(strings.Join(upgradeSteps.FindAllString(now, -1), "")) {
+	for step := range strings.Lines(upgradeSteps.FindString(now)) {
 		if strings.Contains(step, "`"+subject+"`") && !strings.Contains(released, step) {
 			return true
 		}
@@ -35,8 +35,8 @@ func broken(t *testing.T, subject, format string, args ...any) {
 
 func TestOnlyANewUpgradeStepExcusesABreak(t *testing.T) {
 	const released = "## 0.2.0\n\n### Upgrade steps\n\n- Replace `old`.\n"
-	const now = "## Unreleased\n\n- Add `feature`.\n\n### Upgrade steps\n\n- Replace `T.New` in prose.\n\n## 0.2.1\n\n- Fix `later`.\n\n" + released
-	for subject, want := range map[string]bool{"T.New": true, "New": false, "prose": false, "feature": false, "later": false, "old": false} {
+	const now = "## Unreleased\n\n- Add `feature`.\n\n### Upgrade steps\n\n- Replace `T.New` in prose.\n\n## 0.2.1\n\n- Fix `later`.\n\n### Upgrade steps\n\n- Reword `older`.\n\n" + released
+	for subject, want := range map[string]bool{"T.New": true, "New": false, "prose": false, "feature": false, "later": false, "older": false, "old": false} {
 		if got := hasNewStep(released, now, subject); got != want {
 			t.Errorf("a break of %s is accepted: %v, want %v", subject, got, want)
 		}
