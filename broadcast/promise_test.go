@@ -47,9 +47,23 @@ type process struct {
 	bus    *Bus // or nil
 	began  time.Time
 	missed map[string]time.Time // the last call of Missed for each sender
+	joined map[string]time.Time // the last call of NotifyJoin for each member
+}
 
-	hasLeft     bool
-	isUnnoticed bool // it has replaced a process of its name that did not leave
+func (p *process) NotifyJoin(n *memberlist.Node) {
+	p.story.mu.Lock()
+	defer p.story.mu.Unlock()
+	p.joined[n.Name] = time.Now()
+}
+
+func (p *process) NotifyLeave(*memberlist.Node)  {}
+func (p *process) NotifyUpdate(*memberlist.Node) {}
+
+// hasNoticed reports whether p has had an event for this process of the other member.
+func (p *process) hasNoticed(other *process) bool {
+	p.story.mu.Lock()
+	defer p.story.mu.Unlock()
+	return p.joined[other.name].After(other.began)
 }
 
 // note is a message, whose payload is its index in story.notes.
@@ -88,13 +102,14 @@ func (s *story) add(hasBus bool) {
 }
 
 func (s *story) start(name string) {
-	p := &process{story: s, name: name, began: time.Now(), missed: map[string]time.Time{}}
+	p := &process{story: s, name: name, began: time.Now(), missed: map[string]time.Time{}, joined: map[string]time.Time{}}
 	conf := memberlist.DefaultLANConfig()
 	conf.Name = name
 	conf.Transport = s.faults.Network.Transport(name)
 	conf.LogOutput = io.Discard
 	conf.EnableCompression = false
 	conf.Wires = 2
+	conf.Events = p
 	var err error
 	if s.hasBus[name] {
 		p.bus, err = Create(conf, Options{Receive: p.receive, Missed: p.miss})
@@ -120,7 +135,9 @@ func (s *story) start(name string) {
 func (s *story) stop(name string, graceful bool) {
 	i := slices.IndexFunc(s.running, func(p *process) bool { return p.name == name })
 	p := s.running[i]
-	p.hasLeft = graceful && p.list.Leave(time.Second) == nil
+	if graceful {
+		p.list.Leave(time.Second) // fails in a partition
+	}
 	p.list.Shutdown()
 	s.running = slices.Delete(s.running, i, i+1)
 }
@@ -227,7 +244,6 @@ func (s *story) restart(p *process) {
 	}
 	s.hasBus[p.name] = hasBus
 	s.faults.End(f)
-	s.running[len(s.running)-1].isUnnoticed = !p.hasLeft
 }
 
 func (s *story) send(p *process) {
@@ -242,12 +258,14 @@ func (s *story) send(p *process) {
 
 // pass sleeps, and records who should know of which message afterwards. The news of a message can
 // end with the processes that have it, so only 10 s together count as passing it on. A process
-// whose start the others have not noticed gets it only with the next message, and does not count.
+// whose start the other has not noticed gets it only with the next message, and does not count.
 func (s *story) pass(d time.Duration) {
 	var pairs [][2]*process
 	for _, a := range s.running {
 		for _, b := range s.running {
-			if d >= 10*time.Second && a.bus != nil && b.bus != nil && s.isOnOneSide(a, b) && a.lists(b) && b.lists(a) {
+			haveBuses := a.bus != nil && b.bus != nil
+			areTogether := s.isOnOneSide(a, b) && a.lists(b) && b.lists(a)
+			if d >= 10*time.Second && haveBuses && areTogether && a.hasNoticed(b) {
 				pairs = append(pairs, [2]*process{a, b})
 			}
 		}
@@ -258,7 +276,7 @@ func (s *story) pass(d time.Duration) {
 	for _, n := range s.notes {
 		before := maps.Clone(n.known)
 		for _, pair := range pairs {
-			if from, to := pair[0], pair[1]; before[from] && !to.isUnnoticed {
+			if from, to := pair[0], pair[1]; before[from] {
 				n.known[to] = true
 			}
 		}
