@@ -14,7 +14,7 @@ permissions:
 jobs:
   sim:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 160
     steps:
       - uses: actions/checkout@v6
         with:
