@@ -73,8 +73,8 @@ func checkWithSecrets(t *testing.T, seeds uint64, test func(c *cluster, secret s
 }
 
 func TestAgentShowsNoMisplacedSecret(t *testing.T) {
-	// The agent sends the values of these flags to all members, and any text is a valid one.
-	public := []string{"name", "node", "label", "meta", "role"}
+	// The values of these flags are names or tags, which all members see, and any text is a valid one.
+	public := []string{"name", "node", "label", "meta", "role", "group"}
 	const line = "agent -socket off -bind 127.0.0.1:0 -http 127.0.0.1:0 -token-file token "
 	fs, _ := agentSubcommand.flags(new(client))
 	checkWithSecrets(t, testkit.Sample[uint64](t, 20, 1), func(c *cluster, secret string) {

@@ -52,15 +52,15 @@ func isName(text string) bool {
 	return !slices.ContainsFunc(parts, func(part string) bool { return !namePart.MatchString(part) })
 }
 
-// beginsWithFolder reports whether path is absolute, and its first folder exists. Hardly any key
-// begins with "/var/".
+// beginsWithFolder reports whether the first folder of path exists. Hardly any key begins with
+// "/var/" or "data/".
 func beginsWithFolder(path string) bool {
-	rest, isAbsolute := strings.CutPrefix(path, "/")
+	rest := strings.TrimPrefix(path, "/")
 	folder, _, hasFolder := strings.Cut(rest, "/")
-	if !isAbsolute || !hasFolder || folder == "" {
+	if !hasFolder || folder == "" {
 		return false
 	}
-	info, err := os.Stat("/" + folder)
+	info, err := os.Stat(strings.TrimSuffix(path, rest) + folder)
 	return err == nil && info.IsDir()
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"math/rand/v2"
+	"os"
 	"testing"
 )
 
@@ -47,5 +48,15 @@ func TestNamesAreNoSecrets(t *testing.T) {
 		if got := HideSecrets(name); got != name || LooksLikeSecret(name) {
 			t.Errorf("%s is taken for a secret, and printed as %s", name, got)
 		}
+	}
+}
+
+func TestNewFileInAFolderIsNoSecret(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.Mkdir("data", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if path := "data/memberlist/nodeA/snapshot"; LooksLikeSecret(path) {
+		t.Errorf("%s is taken for a secret, want a path", path)
 	}
 }

@@ -45,8 +45,8 @@ func checkStray(position int, word string) error {
 }
 
 // takesRandomText has the flags whose value may look like a secret: because it is one, or a public
-// key, or a text that the user chooses freely and the agent sends to all members.
-var takesRandomText = []string{"key", "serf-rpc-key", "certificate", "authority", "name", "label", "meta", "tag"}
+// key, or a text that the user chooses freely and the agent sends to all members, as the names of tags.
+var takesRandomText = []string{"key", "serf-rpc-key", "certificate", "authority", "name", "label", "meta", "tag", "group"}
 
 // checkMisplacedSecrets refuses a key or a token as the value of any other flag.
 func (l layers) checkMisplacedSecrets() (err error) {
