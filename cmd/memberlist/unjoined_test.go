@@ -52,6 +52,17 @@ func TestFirstMemberSendsMessages(t *testing.T) {
 	})
 }
 
+func TestMemberWhoseSeedsHaveNoAddressSendsNoMessage(t *testing.T) {
+	for _, seed := range []string{"typo.invalid", "file:missing", "file:empty"} {
+		withEmptyCluster(t, func(c *cluster) {
+			os.WriteFile("empty", nil, 0o600)
+			c.start("a", "-join="+seed)
+			time.Sleep(5 * time.Minute)
+			c.check("event deploy", exitNo, notJoined)
+		})
+	}
+}
+
 // A seed that runs, but refuses the join, shows that this agent is not the first member.
 func TestMemberThatASeedRefusesSendsNoMessage(t *testing.T) {
 	withEmptyCluster(t, func(c *cluster) {

@@ -29,7 +29,7 @@ func (j *Joiner) fetchStates() {
 		return
 	}
 	// A program that selects the members for push/pulls may forbid any of them.
-	if j.WasReady() || j.states.HasAnswer() || !j.states.Collects() || j.pushPull.Selects() {
+	if j.readiness.joined.Load() || j.states.HasAnswer() || !j.states.Collects() || j.pushPull.Selects() {
 		return
 	}
 	defer j.states.BeginJoin()()

@@ -21,7 +21,7 @@ func (a *Agent) checkJoined(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	isFirstMember := layer.Of(a.list).Joiner.WasReady()
+	isFirstMember := layer.Of(a.list).Joiner.IsReadySeed()
 	if a.hasSeeds() && a.awaitsJoin() && !isFirstMember {
 		return httpapi.Errorf(StatusRefused, "this agent has not joined its seeds, so no other member would get this; try again later, or see memberlist info")
 	}
