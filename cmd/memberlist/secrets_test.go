@@ -88,7 +88,7 @@ func TestAgentShowsNoMisplacedSecret(t *testing.T) {
 				check("-" + f.Name + "=SECRET")
 			}
 		})
-		for _, flags := range []string{"SECRET", "-SECRET", "-bind 127.0.0.1:SECRET", "-join 10.0.0.1,SECRET"} {
+		for _, flags := range []string{"SECRET", "-SECRET", "-bind 127.0.0.1:SECRET", "-join 10.0.0.1,SECRET", "-join file:SECRET"} {
 			check(flags)
 		}
 		if !strings.ContainsAny(secret, "-_") {

@@ -20,8 +20,9 @@ var (
 
 	longBase64 = regexp.MustCompile(`^([A-Za-z0-9+/]{22,}=+|[A-Za-z0-9+/]{26,})$`)
 
-	// namePart matches capitals, or words in lower case or camel case, each with digits.
-	namePart = regexp.MustCompile(`^([A-Z0-9]+|([a-z0-9]|[A-Z][a-z][a-z])+)$`)
+	// namePart matches capitals, or words in lower case or camel case, each with digits. The
+	// words may end with an abbreviation, as in seedEU01.
+	namePart = regexp.MustCompile(`^([A-Z0-9]+|([a-z0-9]|[A-Z][a-z][a-z])+([A-Z]{1,2}[0-9]*)?)$`)
 
 	// wordOfText matches a possible secret. It includes dots and backslashes, so that a file name
 	// or a host name is judged as a whole.

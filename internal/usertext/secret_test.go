@@ -43,6 +43,7 @@ func TestRandomSecretsAreHidden(t *testing.T) {
 func TestNamesAreNoSecrets(t *testing.T) {
 	for _, name := range []string{
 		"EnableNameConflictResolution", "cluster-authority-prod", "ip-10-0-1-5-EU-west-1a", "MEMBERLIST_KEY_FILE_V2",
+		"prod-memberlist-seedEU", "prodMemberlistSeedEU01", "state/memberlistDB/snapshot",
 		"state/Frankfurt/node01/identity", `C:\ProgramData\MemberlistTLSCertificatesEU\keys`, "PRODUCTIONWEBSERVERFRANKFURT01.example",
 	} {
 		if got := HideSecrets(name); got != name || LooksLikeSecret(name) {

@@ -59,6 +59,7 @@ func (l layers) checkMisplacedSecrets() (err error) {
 			values = l.o.on.texts // a command may have a secret among its arguments
 		case !isSingle(f):
 			values = usertext.List(f.Value.String())
+			values = append(values, seedFilesOf(values)...)
 		}
 		err = cmp.Or(err, option.RefuseSecret("-"+f.Name, values...))
 	})
