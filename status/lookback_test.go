@@ -205,3 +205,27 @@ func TestShortCutIsTheSameLossEverywhere(t *testing.T) {
 		}
 	})
 }
+
+func TestLastMemberKnowsWhetherThePortsOfTheOthersRefused(t *testing.T) {
+	for _, killed := range []bool{true, false} {
+		atSite(t, layout{3, 1, 0}, status.MapAlways, func(t *testing.T, c *site) {
+			time.Sleep(time.Minute)
+			if !killed {
+				c.Partition([]string{"n0"})
+			}
+			c.lists[1].Shutdown()
+			c.lists[2].Shutdown()
+			time.Sleep(3 * time.Minute)
+			for _, when := range []string{"", atParam(time.Now().Add(-time.Second))} {
+				for _, m := range read[[]status.Member](&c.racks, "/v1/members?"+when)[1:] {
+					if m.State != "failed" || m.Refused != killed {
+						t.Errorf("%s%s is %s, and Refused is %v; want failed and %v", m.Name, when, m.State, m.Refused, killed)
+					}
+				}
+			}
+			if got, want := inShort(c.server.Findings()), "down host[n0]"; got != want {
+				t.Errorf("the findings are %q, want %q", got, want)
+			}
+		})
+	}
+}

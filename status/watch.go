@@ -15,6 +15,7 @@ type Watched struct {
 	Time   time.Time     `json:"time"`
 	Name   string        `json:"name"`
 	Up     bool          `json:"up"`
+	Left   bool          `json:"left,omitempty"` // it is not up because it has left
 	Silent time.Duration `json:"silent_ns"`
 	Phi    float64       `json:"phi"`
 	P50    time.Duration `json:"p50_ns"`
@@ -22,16 +23,21 @@ type Watched struct {
 	By     string        `json:"by,omitempty"` // as in memberlist.WatchEvent; only when Up has just changed
 }
 
-func watched(w *memberlist.Watch) Watched {
+func (s *Server) watched(w *memberlist.Watch) Watched {
 	p50, p99 := w.RTT()
-	return Watched{Time: time.Now(), Name: w.Node(), Up: w.Up(), Silent: w.Silent(), Phi: w.Phi(), P50: p50, P99: p99}
+	now := Watched{Time: time.Now(), Name: w.Node(), Up: w.Up(), Silent: w.Silent(), Phi: w.Phi(), P50: p50, P99: p99}
+	if !now.Up {
+		m, _ := s.Member(now.Name)
+		now.Left = m.State == "left"
+	}
+	return now
 }
 
 // serveWatches is GET /v1/watches: the members that the program or a client watches.
 func (s *Server) serveWatches(*http.Request) (any, error) {
 	all := []Watched{}
 	for _, w := range slices.CompactFunc(s.list.Watches(), func(a, b *memberlist.Watch) bool { return a.Node() == b.Node() }) {
-		all = append(all, watched(w))
+		all = append(all, s.watched(w))
 	}
 	return all, nil
 }
@@ -57,17 +63,18 @@ func (s *Server) streamWatch(r *http.Request, out *httpapi.Sender) error {
 		return err
 	}
 	defer watch.Stop()
-	for now := watched(watch); out.Send(0, now) == nil; {
+	for now := s.watched(watch); out.Send(0, now) == nil; {
 		select {
 		case e := <-changes:
-			now = watched(watch)
+			now = s.watched(watch)
 			now.Time = e.At
 			now.Up = e.Up
 			now.Silent = e.Silent
 			now.Phi = e.Phi
 			now.By = e.By
+			now.Left = e.By == "left"
 		case <-time.After(100 * time.Millisecond):
-			now = watched(watch)
+			now = s.watched(watch)
 		case <-r.Context().Done():
 			return nil
 		}

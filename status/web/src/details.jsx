@@ -1,12 +1,15 @@
 // The panel that explains one subject: a member, a finding, or the cell from one place to another.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { call, url, usePoll } from './api.js';
-import { Chart, useSeries } from './history.jsx';
+import { Chart, lengthFor, useSeries } from './history.jsx';
 import { cellLines, holds, overlap, placeOf, same, wayOf } from './matrix.js';
 import { measured } from './members.jsx';
 import { Old, State } from './parts.jsx';
+import { withRefusals } from './refusals.ts';
 import { MOST_WATCHES } from './watches.jsx';
 import { clock, count, duration, iso, isolated, now, percent, plain, prose, range, sentence, tags } from './words.js';
+
+const SHOWN_BREAKS = 3;
 
 export function Details({ subject, close, ...page }) {
   const panel = useRef();
@@ -35,7 +38,7 @@ function Timeline({ of: m }) {
     <>
       <h3>Evidence about {plain(m.name)}</h3>
       {m.cause && <p>Cause: {prose(m.cause)}.</p>}
-      {!m.evidence.length && <p class="quiet">There is no record.</p>}
+      {!m.evidence.length && <p class="quiet">None is kept.</p>}
       <ol class="timeline">
         {m.summary.map((e) => <li><time class="quiet">{clock(e.at, true)}</time> <span>{prose(e.text)}</span></li>)}
       </ol>
@@ -47,7 +50,7 @@ function Related({ findings = [], explain }) {
   return findings.map((finding) => <p key={finding.id}>{sentence(finding.text)} <button onClick={() => explain({ finding })}>Why</button></p>);
 }
 
-function Member({ member, at, watches, explain }) {
+function Member({ member, members, at, watches, explain }) {
   const poll = useExplanation(member, iso(at));
   const m = poll.data;
   if (!m) return <Old poll={poll} />;
@@ -58,13 +61,13 @@ function Member({ member, at, watches, explain }) {
   return (
     <>
       <Old poll={poll} />
-      <p><State is={m.state} /> since {clock(m.since)} <span class="quiet">{labels.filter(Boolean).map((text) => ` · ${isolated(text)}`)}</span></p>
+      <p><State is={m.state} /> {m.state === 'unknown' ? '(its state of that time is no longer kept)' : `since ${clock(m.since)}`} <span class="quiet">{labels.filter(Boolean).map((text) => ` · ${isolated(text)}`)}</span></p>
       {m.probes > 0 && <p>RTT {duration(m.rtt_ns)}, loss {percent(m.loss)} <span class="quiet">({measured(m)})</span></p>}
       {m.health > 0 && <p>Its local health score is {m.health} (0 is best).</p>}
       {m.held_until && <p>It is back, but hidden until {clock(m.held_until)}, because it is flapping.</p>}
-      <Related findings={m.findings} explain={explain} />
+      <Related findings={m.findings?.map((f) => withRefusals(f, members))} explain={explain} />
       <Timeline of={m} />
-      {!m.self && (
+      {!m.self && !at && ['alive', 'suspect'].includes(m.state) && (
         <p>
           <button aria-disabled={!!obstacle} onClick={() => obstacle || watches.start(member)}>Watch</button>{' '}
           <span class="note">{obstacle || 'Pings it continuously while this tab is visible.'}</span>
@@ -74,53 +77,67 @@ function Member({ member, at, watches, explain }) {
   );
 }
 
+// names reports whether a link, which may lack since, names the finding f.
+const names = (link) => (f) => f?.id === link.id && (!link.since || f.since === link.since);
+
 function Finding(props) {
   const { finding, findings, report, at } = props;
-  const current = findings.find((f) => f.id === finding.id);
-  if (!current) return <Ended {...props} />;
+  const poll = usePoll(url('findings', { ended: finding.id, since: finding.since, at: iso(at), wait: '0s' }), () => 2000);
+  const current = findings.find(poll.data?.lasts ? names({ id: finding.id }) : names(finding));
+  if (!current) return <Ended {...props} poll={poll} />;
   return (
     <>
       <Old poll={report} />
       <p><b>{sentence(current.text)}</b></p>
-      <Reasons {...props} f={current} at={iso(at)} />
+      <Breaks poll={poll} />
+      <Reasons {...props} f={current} at={iso(at)} until={at} />
     </>
   );
 }
 
-// Ended explains a finding that does not hold at the chosen time, with the evidence from when it last did.
+function Breaks({ poll }) {
+  const all = poll.data?.breaks ?? [];
+  const last = all.slice(-SHOWN_BREAKS).map((b) => `from ${clock(b.from)} to ${clock(b.until)}`);
+  return all.length > 0 && <p class="breaks">It had {count(all.length, 'break')}: {all.length > last.length && '… '}{last.join(', ')}.</p>;
+}
+
+// Ended explains a finding that does not hold at the chosen time, with the evidence from when it was worst.
 function Ended(props) {
-  const { finding, events, at } = props;
-  const poll = usePoll(url('findings', { ended: finding.id, at: iso(at), wait: '0s' }), () => 2000);
+  const { finding, poll, events, at } = props;
   const f = poll.data?.ended;
-  const then = usePoll(f?.symptom === 'down' && url('members', { at: f.last_seen }), () => 30_000);
-  if (!poll.data || poll.data.findings.some((other) => other.id === finding.id)) return <Old poll={poll} />;
+  const then = usePoll(f?.symptom === 'down' && url('members', { at: f.worst }), () => 30_000);
+  if (!poll.data || poll.data.lasts) return <Old poll={poll} />;
   if (!f) {
     // The finding of a link-slow event is in that event only.
-    const told = finding.text ? finding : events.find((e) => e.finding?.id === finding.id)?.finding;
+    const told = finding.text ? finding : events.map((e) => e.finding).find(names(finding));
     const absent = `This is not among the ${at ? 'findings of that time' : 'current findings'}`;
     if (!told) return <p class="quiet">{absent}: {prose(finding.id)}. This member has no earlier record of it.</p>;
     return (
       <>
         <p><b>{sentence(told.text)}</b> <span class="quiet">{absent}. It dates from {clock(told.since)}.</span></p>
-        {told.symptom !== 'down' && <Reasons {...props} f={told} />}
+        {told.symptom !== 'down' && <Reasons {...props} f={told} until={at} />}
       </>
     );
   }
+  const members = then.data ?? [];
+  const worst = withRefusals(f, members);
   return (
     <>
       <Old poll={poll} />
       <p class="ended">
         {f.until ? `This finding ended at ${clock(f.until)}.` : `This finding was last seen at ${clock(f.last_seen)}. Then this member stopped looking for faults.`}{' '}
-        It dates from {clock(f.since)}, and said:
+        It dates from {clock(f.since)}, and said at its worst:
       </p>
-      <p><b>{sentence(f.text)}</b></p>
-      <Reasons {...props} f={f} at={f.last_seen} members={then.data ?? []} />
+      <p><b>{sentence(worst.text)}</b></p>
+      <Breaks poll={poll} />
+      <Reasons {...props} f={worst} at={f.worst} until={Date.parse(f.until ?? f.last_seen)} members={members} />
     </>
   );
 }
 
-// Reasons shows the evidence for the finding f. members are those of the time at.
-function Reasons({ f, at, members, info, length, explain }) {
+// Reasons shows the evidence for the finding f. members are those of the time at. Its chart ends at until, or now.
+function Reasons({ f, at, until, members, info, explain }) {
+  const length = lengthFor((until ?? now()) - Date.parse(f.since));
   const failed = f.symptom === 'down' ? members.filter((m) => m.state === 'failed') : [];
   const inside = (m) => f.where?.some((place) => holds(place, placeOf(m)));
   const cutOffHere = members.some((m) => m.self && inside(m)); // then the members outside have failed
@@ -138,16 +155,16 @@ function Reasons({ f, at, members, info, length, explain }) {
         </p>
       )}
       {victims.length > 0 && <Old poll={first} />}
-      {victims.length > 0 ? first.data && <Timeline of={first.data} /> : info.map !== 'off' && <Way from={f.other?.[0]} to={f.where?.[0]} length={length} />}
+      {victims.length > 0 ? first.data && <Timeline of={first.data} /> : info.map !== 'off' && <Way from={f.other?.[0]} to={f.where?.[0]} length={length} at={until} />}
     </>
   );
 }
 
-function Way({ from, to, length }) {
-  return <Chart title={to ? 'P50' : 'worst P50'} series={useSeries(length, { ...end('from', from), ...end('to', to) })} />;
+function Way({ from, to, length, at }) {
+  return <Chart title={to ? 'P50' : 'worst P50'} series={useSeries(length, { ...end('from', from), ...end('to', to) }, { at })} />;
 }
 
-function Cell({ from, to, map: poll, findings, members, length, explain }) {
+function Cell({ from, to, map: poll, findings, members, length, at, explain }) {
   const map = poll.data;
   const [result, setResult] = useState('');
   const [row, col] = [from, to].map((place) => map?.places.findIndex((p) => same(p, place)));
@@ -169,7 +186,7 @@ function Cell({ from, to, map: poll, findings, members, length, explain }) {
       <Old poll={poll} />
       <Related findings={related} explain={explain} />
       {row >= 0 && col >= 0 && <ul>{cellLines(map, row * map.n + col).map((line) => <li>{line}</li>)}</ul>}
-      <Way {...{ from, to, length }} />
+      <Way {...{ from, to, length, at }} />
       {a && b && <p><button onClick={measure}>Measure now</button> <span class="note">Asks {plain(a.name)} to ping {plain(b.name)}.</span></p>}
       <p role="status">{result}</p>
     </>

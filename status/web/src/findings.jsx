@@ -15,18 +15,17 @@ function summary({ info, poll, roster, problems, alone, unknown, at }) {
   if (unknown) return ['quiet', 'The state of the cluster is not known.'];
   if (alone) return ['quiet', 'This member is alone.', `The map appears when another member joins ${info.addr}.`];
   if (!report || poll.loading || roster.loading) return FETCHING;
-  if (report.unjudged) return ['quiet', 'This member was not looking for faults at that time.', 'The map still shows the probes. With -map always it looks all the time.'];
+  if (report.unjudged) return ['quiet', 'This member was not looking for faults at that time, or no longer keeps them.', 'The map still shows the probes. With -map always it looks all the time.'];
   if (report.coverage.pending > report.coverage.logs) return FETCHING;
   // A member stays failed for a day, and its finding lasts for an hour.
   const failed = roster.data.filter((m) => m.state === 'failed').length;
   if (failed) return ['bad', `${count(failed, 'member')} ${at ? 'had' : failed > 1 ? 'have' : 'has'} failed.`, 'The probes point to no other fault.'];
   if (problems.length && !at) return ['quiet', 'The probes point to no host, group or link.', 'This member has a problem of its own, so compare the page of another one.'];
-  const limit = report.failures_since ? ` This member knows of failures only since ${clock(report.failures_since)}.` : '';
-  if (at) return ['good', `No fault was found at that time.${limit}`];
+  if (at) return ['good', 'No fault was found at that time.'];
   const basis = `Based on ${report.history_ns ? `${lengthOf(report.history_ns)} of` : 'the'} probes from ${count(report.coverage.logs, 'member')}.`;
   const suspects = roster.data.filter((m) => m.state === 'suspect').length;
   if (suspects) return ['quiet', `No fault found so far, but ${count(suspects, 'member')} ${suspects > 1 ? 'are' : 'is'} suspect.`, basis];
-  return report.more_history ? ['quiet', `No fault found so far.${limit}`, basis] : ['good', `No fault found.${limit}`, basis];
+  return report.more_history ? ['quiet', 'No fault found so far.', basis] : ['good', 'No fault found.', basis];
 }
 
 // timeOf says how old a finding is. Loss or a slowdown may be older than the map that has noticed it.
@@ -54,6 +53,7 @@ export function Findings(props) {
         {!findings.length && <li class={`summary state ${tone}`}><p><b>{headline}</b> <span class="quiet">{more}</span></p></li>}
       </ul>
       <Old poll={poll} />
+      {poll.data?.failures_since && <p class="note">This member knows of failures only since {clock(poll.data.failures_since)}.</p>}
       {!at && poll.data?.more_history && <p class="note">Still reading the history. A slowdown that began earlier may yet appear.</p>}
       {!at && poll.data && <Coverage {...poll.data.coverage} />}
     </section>

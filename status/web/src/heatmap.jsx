@@ -25,7 +25,7 @@ function labelsOf(places, pixels) {
   return labels;
 }
 
-export function Heatmap({ map, blamed, cursor, onPick, onToggle }) {
+export function Heatmap({ map, blamed, marked, cursor, onPick, onToggle }) {
   const canvas = useRef();
   const [width, setWidth] = useState(0);
   const least = map.n <= NAMED_ROWS ? Math.max(180, map.n * (LABEL + 1)) : 0;
@@ -71,6 +71,7 @@ export function Heatmap({ map, blamed, cursor, onPick, onToggle }) {
       <div class={tall ? 'rows wrapped' : 'rows'}>{axis('top', 'height')}</div>
       <div class="cells" style={{ height: `${height}px` }}>
         <canvas ref={canvas} />
+        {marked && <div class="ring marked" style={{ top: share(marked.row), left: share(marked.col), width: share(1), height: share(1) }} />}
         <Pointer {...{ map, cursor, share, onPick }} />
       </div>
     </div>

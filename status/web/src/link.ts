@@ -4,8 +4,9 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 type Place = { group: string; member?: string };
 type Ends = { from?: Place; to?: Place };
 
-// A subject is what the details explain. From a link, a finding has only its id.
-export type Subject = { member?: string; finding?: { id: string } } & Ends;
+// A subject is what the details explain. From a link, a finding has only its id, which names
+// a place, and since, which tells the faults there apart.
+export type Subject = { member?: string; finding?: { id: string; since?: string } } & Ends;
 
 type Value = string | number | boolean | null | undefined | string[];
 
@@ -33,12 +34,12 @@ const placeParams = (key: string, place?: Place) => ({ [key]: place?.member, [`$
 export function linkedSubject(): Subject | undefined {
   const [member, id, from, to] = [linked('member'), linked('finding'), linkedPlace('from'), linkedPlace('to')] as const;
   if (member) return { member };
-  if (id) return { finding: { id } };
+  if (id) return { finding: { id, since: linkedTime('finding_since', Infinity) ? linked('finding_since')! : undefined } };
   return from && to && { from, to };
 }
 
 export const subjectParams = ({ member, finding, from, to }: Subject = {}) => ({
-  member, finding: finding?.id, ...placeParams('from', from), ...placeParams('to', to),
+  member, finding: finding?.id, finding_since: finding?.since, ...placeParams('from', from), ...placeParams('to', to),
 });
 
 // The cursor of the map is in the address only if it is not on the cell that the details explain.

@@ -3,7 +3,7 @@ import { useMemo } from 'preact/hooks';
 import { url, usePoll } from './api.js';
 import { Heatmap } from './heatmap.jsx';
 import { linked, linkedAll, linkedChoice, linkedCursor, step, useLink, useLinked } from './link.ts';
-import { GUESSED, LAST, LOSSY, NO_VALUE, UNREACHABLE, UNUSUAL, decodeMap, overlap, partlyFailed } from './matrix.js';
+import { GUESSED, LAST, LOSSY, NO_VALUE, OUTAGE, UNREACHABLE, UNUSUAL, decodeMap, overlap, partlyFailed, same } from './matrix.js';
 import { GRADIENT, position, scaleOf } from './paint.js';
 import { Card, Choice, Old } from './parts.jsx';
 import { Twin } from './twin.jsx';
@@ -59,7 +59,13 @@ function cursorOf({ places }, { from, to }) {
   return { row: find((p) => (from ? overlap(p, from) : to && !overlap(p, to))), col: find((p) => to && overlap(p, to)) };
 }
 
-export function MapCard({ info, poll, findings, view, setView, explain }) {
+// cellOf returns the cell that the details explain, if the map has it.
+function cellOf({ places }, subject) {
+  const [row, col] = [subject?.from, subject?.to].map((place) => (place ? places.findIndex((p) => same(p, place)) : -1));
+  return row >= 0 && col >= 0 ? { row, col } : null;
+}
+
+export function MapCard({ info, poll, findings, view, setView, subject, explain }) {
   const [asTable, setAsTable] = useLinked(() => !!linked('table'));
   const map = poll.data;
   const usual = usualView(info);
@@ -111,7 +117,7 @@ export function MapCard({ info, poll, findings, view, setView, explain }) {
         <div class="figure" aria-busy={poll.loading}>
           <p class="note caption">{CAPTIONS[map.show]} from each row to each column</p>
           <Twin {...shared} visible={asTable} onMove={(cell) => change(ends(cell))} />
-          {!asTable && <Heatmap {...shared} blamed={blamed} />}
+          {!asTable && <Heatmap {...shared} blamed={blamed} marked={cellOf(map, subject)} />}
           <Legend map={map} />
           {map.coverage.pending > 0 && <p class="note">Still fetching the probes of {count(map.coverage.pending, 'member')}…</p>}
         </div>
@@ -128,7 +134,8 @@ function Legend({ map }) {
   const [marks, blank] = useMemo(() => {
     const itself = (i) => i % (map.n + 1) === 0 && map.places[i % map.n].member;
     const shown = (mark) => (mark & UNREACHABLE ? UNREACHABLE : mark);
-    return [map.marks.reduce((all, mark) => all | shown(mark), 0), map.values.some((v, i) => v === NO_VALUE && !map.marks[i] && !itself(i))];
+    const drawn = map.show === 'loss' ? ~0 : ~OUTAGE;
+    return [map.marks.reduce((all, mark) => all | shown(mark), 0) & drawn, map.values.some((v, i) => v === NO_VALUE && !(map.marks[i] & drawn) && !itself(i))];
   }, [map]);
   return (
     <div class="legend note">
@@ -140,6 +147,7 @@ function Legend({ map }) {
         {(marks & UNREACHABLE) > 0 && <li><i class="unreachable">×</i> no answer</li>}
         {map.places.some((_, i) => partlyFailed(map, i)) && <li><i class="partly" /> some members failed</li>}
         {(marks & (UNUSUAL | LOSSY)) > 0 && <li><i>!</i> slow or lossy</li>}
+        {(marks & OUTAGE) > 0 && <li><i class="blank">+</i> had an outage</li>}
         {(marks & GUESSED) > 0 && <li><i class="guessed">≈</i> estimated</li>}
         {(marks & LAST) > 0 && <li><i>˙</i> newest of a few samples</li>}
         {blank && <li><i class="blank" /> too few probes</li>}

@@ -1,7 +1,7 @@
 // The places and cells of GET /v1/map. The Go type status.Map explains the bytes.
-import { NONE, age, count, duration, isolated, percent, plain, range } from './words.js';
+import { NONE, age, clock, count, duration, isolated, percent, plain, range } from './words.js';
 
-export const [UNREACHABLE, UNUSUAL, LAST, GUESSED, LOSSY] = [1, 2, 4, 8, 16];
+export const [UNREACHABLE, UNUSUAL, LAST, GUESSED, LOSSY, OUTAGE] = [1, 2, 4, 8, 16, 32];
 export const NO_VALUE = 255;
 
 export const nameOf = (place) => plain(place.member ?? place.group);
@@ -35,7 +35,13 @@ export function decodeMap(m) {
   return { ...m, ...extent(values), places, n: places.length, values, marks: bytes(m.marks), probes: bytes(m.probes) };
 }
 
-const lossOf = (cell) => cell.lost / Math.max(1, cell.samples + cell.lost);
+export const probesOf = (cell) => cell.samples + cell.lost + cell.unanswered;
+
+// lossOf is linkmap.Cell.Loss, but undefined if no probe counts.
+export const lossOf = (cell) => (cell.samples + cell.lost ? cell.lost / (cell.samples + cell.lost) : undefined);
+
+// showsOutage reports whether a cell says "outage" in place of its loss.
+export const showsOutage = (map, i) => map.show === 'loss' && (map.marks[i] & OUTAGE) > 0 && map.values[i] === NO_VALUE;
 
 // partlyFailed counts the failed members of a group that still answers, because its cells do not show them.
 export const partlyFailed = (map, place) => (map.failed[place] < map.members[place] ? map.failed[place] : 0);
@@ -51,6 +57,7 @@ function valueText(map, i) {
 export function cellText(map, i) {
   const marks = map.marks[i];
   if (marks & UNREACHABLE) return '×';
+  if (showsOutage(map, i)) return 'outage';
   return (marks & GUESSED ? '≈' : '') + valueText(map, i) + (marks & (UNUSUAL | LOSSY) ? ' !' : '');
 }
 
@@ -66,20 +73,21 @@ export function cellLines(map, i) {
   }
   if (marks & UNUSUAL) lines.push('slower than usual');
   if (marks & LOSSY) lines.push('loses pings');
-  // Loss is a share of the answered probes, so 0 % says nothing about a link that no longer answers.
-  const misleads = (loss) => marks & UNREACHABLE && !loss;
+  if (marks & OUTAGE && !(marks & UNREACHABLE)) lines.push('had an outage: one end had failed for a time');
+  // Loss leaves out an outage, so a low one would make the link look perfect.
+  const misleads = marks & (UNREACHABLE | OUTAGE) && !(marks & LOSSY);
   if (marks & GUESSED) lines.push(`about ${valueText(map, i)}, estimated from network coordinates`);
   else if (c?.p50_ns) lines.push(`P50 ${duration(c.p50_ns)} · P90 ${duration(c.p90_ns)} · P99 ${duration(c.p99_ns)}`);
   else if (c?.last_ns) lines.push(`newest sample ${duration(c.last_ns)}`);
-  else if (!c && map.values[i] !== NO_VALUE && !misleads(map.values[i])) lines.push(`${marks & LAST ? 'newest sample' : map.show.replace('p', 'P')} ${valueText(map, i)}`);
+  else if (!c && map.values[i] !== NO_VALUE && !(misleads && map.show === 'loss')) lines.push(`${marks & LAST ? 'newest sample' : map.show.replace('p', 'P')} ${valueText(map, i)}`);
   if (c?.usual) lines.push(`usually ${range(c.usual)}`);
-  if ((c?.samples || c?.lost) && !misleads(c.lost)) {
+  if ((c?.samples || c?.lost) && !misleads) {
     const legs = c.lost_there || c.lost_back ? ` (${count(c.lost_there ?? 0, 'ping')} and ${count(c.lost_back ?? 0, 'ack')} lost)` : '';
     lines.push(`loss ${percent(lossOf(c))}${legs}`);
   }
-  if (c?.unanswered) lines.push(`${count(c.unanswered, 'probe')} without any answer`);
-  const probes = c ? c.samples + c.lost + c.unanswered : map.probes[i];
+  if (c?.unanswered) lines.push(`${count(c.unanswered, 'probe')} unanswered while a member was down`);
+  const probes = c ? probesOf(c) : map.probes[i];
   lines.push(`${!c && probes === 255 ? 'at least ' : ''}${count(probes, 'probe')} in ${age(map.from, Date.parse(map.until))}`);
-  if (c?.last_at) lines.push(`newest answer ${age(c.last_at)} ago`);
+  if (c?.last_at) lines.push(`newest answer at ${clock(c.last_at)}`);
   return lines;
 }

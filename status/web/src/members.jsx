@@ -7,7 +7,7 @@ import { NONE, age, count, duration, isolated, percent, plain, tags } from './wo
 
 const PAGE = 50;
 
-export const STATES = ['failed', 'suspect', 'alive', 'left'];
+export const STATES = ['failed', 'suspect', 'unknown', 'alive', 'left'];
 
 const { compare } = new Intl.Collator('en', { numeric: true });
 const highest = (field) => (a, b) => (b[field] ?? -1) - (a[field] ?? -1);
@@ -64,7 +64,7 @@ export function Members({ members, group, poll, at, explain }) {
                 <td class="address quiet">{m.addr}</td>
                 <td class="group wide quiet">{plain(m.group)}</td>
                 <td><State is={m.state} /></td>
-                <td class="number wide quiet">{age(m.since, timeShown(poll, at))}</td>
+                <td class="number wide quiet">{m.state === 'unknown' ? NONE : age(m.since, timeShown(poll, at))}</td>
                 <td class={m.health ? 'wide warn' : 'wide quiet'}>{Number.isInteger(m.health) ? `score ${m.health}` : NONE}</td>
                 <td class="number" title={measured(m)}>{m.self ? 'self' : duration(m.rtt_ns)}</td>
                 <td class={m.loss ? 'number warn' : 'number quiet'} title={measured(m)}>{m.probes || m.loss ? percent(m.loss) : NONE}</td>

@@ -13,6 +13,7 @@ import { MapCard, firstView, useMap, viewOf } from './map.jsx';
 import { Members, STATES } from './members.jsx';
 import { Choice, Old, toneOf } from './parts.jsx';
 import { Problems } from './problems.tsx';
+import { withRefusals, withoutBlame } from './refusals.ts';
 import { useTitle } from './title.ts';
 import { Watches, useWatches } from './watches.jsx';
 import { age, clock, count, iso, now, plain, sentence, setNow } from './words.js';
@@ -95,11 +96,11 @@ function Cluster({ info, error: outage, late }) {
   const nudge = events.find((e) => !e.topic)?.id;
   const roster = usePoll(url('members', { at: iso(at) }), (all) => Math.max(1000, 3 * all.length), { nudge });
   const members = roster.data ?? [];
-  const problems = info.problems ?? [];
+  const problems = withoutBlame(info.problems ?? [], at ? [] : members);
   const alone = !at && members.length === 1;
   const hasMap = info.map !== 'off' && !alone;
   const report = usePoll(hasMap && url('findings', { at: iso(at), wait: '0s' }), () => 1000);
-  const findings = (hasMap && report.data?.findings) || [];
+  const findings = ((hasMap && report.data?.findings) || []).map((f) => withRefusals(f, members));
   const map = useMap(hasMap, view, at);
   const agreed = usePoll(info.has_view && 'view', () => 1000, { nudge });
   const group = info.has_view ? agreed.data : undefined;
@@ -112,12 +113,6 @@ function Cluster({ info, error: outage, late }) {
     if (!document.activeElement.closest('.details')) opener.current = document.activeElement;
     step();
     setSubject(next);
-  };
-  // An alert of an earlier fault is explained at its own time, because a later fault may have the same id.
-  const explainEvent = ({ event, finding, time }) => {
-    const lasts = findings.some((f) => f.id === finding.id && f.since === finding.since);
-    if (['trouble', 'recovered'].includes(event) && !lasts) setAt(Date.parse(time));
-    explain({ finding });
   };
   const backToNow = () => {
     step();
@@ -146,11 +141,11 @@ function Cluster({ info, error: outage, late }) {
         <Findings poll={report} {...{ info, roster, findings, problems, alone, unknown, at, show, explain }} />
         <Watches own={watches} at={at} />
         <div class="halves">
-          {hasMap && <div><MapCard poll={map} {...{ info, findings, view, setView, explain }} /></div>}
+          {hasMap && <div><MapCard poll={map} {...{ info, findings, view, setView, subject, explain }} /></div>}
           <div>
             {subject && <Details {...{ subject, close, info, at, map, report, members, findings, events, length, watches, explain }} />}
             {hasMap && <History pending={map.data?.coverage.pending} {...{ length, setLength, at, setAt, events }} />}
-            <Events events={withChanges(events, group)} {...{ info, listening, at, explain, explainEvent }} />
+            <Events events={withChanges(events, group)} {...{ info, listening, at, explain }} />
           </div>
         </div>
         <Members group={agreed.stale ? undefined : shownGroup} poll={roster} {...{ members, at, explain }} />

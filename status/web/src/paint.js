@@ -1,5 +1,5 @@
 // The colours and the canvas of the map. build.js defines CIVIDIS, 241 colours from dark to light.
-import { GUESSED, LAST, LOSSY, NO_VALUE, UNREACHABLE, UNUSUAL, cellText, partlyFailed } from './matrix.js';
+import { GUESSED, LAST, LOSSY, NO_VALUE, UNREACHABLE, UNUSUAL, cellText, partlyFailed, showsOutage } from './matrix.js';
 
 export const GRADIENT = `linear-gradient(to right, ${CIVIDIS.filter((_, i) => i % 20 === 0).map((c) => `rgb(${c})`)})`;
 
@@ -80,7 +80,7 @@ function paintMarks(pen, map, scale, cellWidth, cellHeight) {
     for (let col = 0; col < n; col += step) {
       const [i, x, y] = [row * n + col, col * cellWidth + w / 2, row * cellHeight + h / 2];
       const marks = marksOfBlock(map, row, col, step);
-      const hasText = w >= 36 && h >= 16 && map.values[i] !== NO_VALUE;
+      const hasText = w >= 36 && h >= 16 && (map.values[i] !== NO_VALUE || showsOutage(map, i));
       if (!marks && !hasText) continue;
       if (marks & UNREACHABLE) {
         pen.fillStyle = `rgb(${ALARM})`;
@@ -99,6 +99,7 @@ function paintMarks(pen, map, scale, cellWidth, cellHeight) {
       if (marks & LAST && h >= 12) pen.fillRect(x - w / 2 + 3, y - h / 2 + 3, 2, 2);
       if (hasText) pen.fillText(cellText(map, i), x, y, w - 4);
       else if (marks & (UNUSUAL | LOSSY)) pen.fillText('!', x, y);
+      else if (showsOutage(map, i)) pen.fillText('+', x, y);
     }
   }
 }

@@ -37,7 +37,7 @@ export const timeShown = (poll, at) => at ?? (poll.stale ? poll.time : null);
 
 const TONES = {
   good: ['alive', 'joined', 'recovered', 'link-ok', 'up'],
-  warn: ['suspect', 'trouble', 'link-slow', 'lost'],
+  warn: ['suspect', 'trouble', 'link-slow', 'lost', 'restarted'],
   bad: ['failed', 'down'],
 };
 

@@ -1,5 +1,5 @@
 // A line for each watched member.
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { stream, url, usePoll, useWhileVisible } from './api.js';
 import { Card, Old, State } from './parts.jsx';
 import { clock, duration, now, plain, sentence } from './words.js';
@@ -12,11 +12,16 @@ const OVERDUE = 2500; // ms; a watch reports ten times a second
 // useWatches holds the watches of this page. ended has all their names, each with nothing or with why it has ended.
 export function useWatches() {
   const [ended, setEnded] = useState(new Map());
+  const [started, setStarted] = useState(0); // counts the starts
   const set = (name, why) => setEnded((old) => new Map(old).set(name, why));
   return {
     ended,
+    started,
     running: [...ended.keys()].filter((name) => !ended.get(name)),
-    start: (name) => set(name),
+    start(name) {
+      set(name);
+      setStarted(started + 1);
+    },
     end: set,
     remove: (name) => setEnded((old) => new Map([...old].filter(([other]) => other !== name))),
   };
@@ -25,6 +30,10 @@ export function useWatches() {
 // Watches shows the watches of the program and of other clients, and runs those of this page.
 export function Watches({ own, at }) {
   const poll = usePoll('watches', (all) => (all.length ? 250 : 3000), { nudge: own.ended });
+  // The card may be far from the button that has started a watch.
+  useLayoutEffect(() => {
+    if (own.started) document.querySelector('.watched').scrollIntoView({ block: 'nearest' });
+  }, [own.started]);
   const others = (poll.data ?? []).filter((w) => !own.ended.has(w.name));
   const ownLine = ([name, why]) =>
     why ? (
@@ -59,11 +68,11 @@ function OwnWatch({ name, own }) {
   return <Line {...watch} {...{ name, note }}><button onClick={() => own.remove(name)}>Stop</button></Line>;
 }
 
-function Line({ name, note, up, silent_ns, phi, p50_ns, p99_ns, children }) {
+function Line({ name, note, left, up, silent_ns, phi, p50_ns, p99_ns, children }) {
   return (
     <li>
       <b>{plain(name)}</b>
-      {note ?? (
+      {note ?? (left ? <State is="left" /> : (
         <>
           <State is={up ? 'up' : 'down'} />
           <span>silent {duration(silent_ns)}</span>
@@ -71,7 +80,7 @@ function Line({ name, note, up, silent_ns, phi, p50_ns, p99_ns, children }) {
           <meter aria-label="phi" max={8} low={2} high={6} optimum={0} value={phi} />
           <span class="quiet">P50 {duration(p50_ns)} · P99 {duration(p99_ns)}</span>
         </>
-      )}
+      ))}
       {children}
     </li>
   );

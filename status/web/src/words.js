@@ -47,7 +47,8 @@ export const plain = (text) => text.replace(INVISIBLE, (c) => `\\u${c.codePointA
 const RIGHT_TO_LEFT = /[\p{sc=Hebrew}\p{sc=Arabic}\p{sc=Syriac}\p{sc=Thaana}\p{sc=Nko}\p{sc=Adlam}]/u;
 const IN_WORD = '[^\\s,;:="()]';
 const RTL_WORD = `(?<!${IN_WORD})${IN_WORD}*${RIGHT_TO_LEFT.source}${IN_WORD}*`;
-const RTL_PHRASE = new RegExp(`${RTL_WORD}(?: ${RTL_WORD})*`, 'gu');
+const NO_LETTER = `(?:(?![\\p{L}→])${IN_WORD})`; // numbers and dashes take the direction of the words before them
+const RTL_PHRASE = new RegExp(`${RTL_WORD}(?:(?: ${NO_LETTER}+)* ${RTL_WORD}| \\d${NO_LETTER}*(?!${IN_WORD}))*`, 'gu');
 
 // isolated keeps the words that run from right to left from changing places with what stands beside them.
 export const isolated = (text) => text.replace(RTL_PHRASE, '\u2068$&\u2069');

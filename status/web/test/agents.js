@@ -32,12 +32,12 @@ const children = new Set();
 process.prependListener('exit', () => children.forEach((child) => child.kill('SIGKILL')));
 
 // agents starts an agent for each name. The first one serves the page. flags has further flags by name.
-export async function agents(names, flags = {}) {
+export async function agents(names, flags = {}, token = TOKEN) {
   const [http, ...binds] = await freeAddresses(names.length + 1);
   const tokenFile = join(scratch, 'token');
-  writeFileSync(tokenFile, TOKEN, { mode: 0o600 });
+  writeFileSync(tokenFile, token, { mode: 0o600 });
   const running = new Map();
-  const get = (path) => fetch(`http://${http}/${path}`, { headers: { Authorization: `Bearer ${TOKEN}` } });
+  const get = (path) => fetch(`http://${http}/${path}`, { headers: { Authorization: `Bearer ${Buffer.from(token).toString('latin1')}` } });
   const cluster = {
     url: `http://${http}/`,
     // read returns an answer of the API, or nothing while the agent is down.
@@ -56,12 +56,12 @@ export async function agents(names, flags = {}) {
       await once(running.get(name), 'exit');
       running.delete(name);
     },
-    // crash kills an agent, and returns its entry once it has failed. Only the idle connections of crash
-    // detection tell a crash from silence, so it first waits for them: one to and one from two other members.
-    async crash(name) {
+    // crash kills agents at once, and returns the entry of the first when it has failed. Only the idle connections of
+    // crash detection tell a crash from silence, so it first waits for them: one to and one from two other members.
+    async crash(name, ...others) {
       const connected = `\nmemberlist_wires ${2 * Math.min(2, running.size - 1)}\n`;
       await until('the idle connections are open', async () => (await (await get('metrics')).text()).includes(connected));
-      await cluster.end(name);
+      await Promise.all([name, ...others].map((name) => cluster.end(name)));
       return cluster.shows(name, 'failed');
     },
     stop: () => running.forEach((child) => child.kill('SIGKILL')),
@@ -80,7 +80,7 @@ export async function behindHTTPS(cluster) {
       answer.writeHead(got.statusCode, got.headers).flushHeaders();
       got.pipe(answer);
     });
-    passed.on('error', () => answer.destroy());
+    passed.on('error', () => (answer.headersSent ? answer.destroy() : answer.writeHead(502).end('<h1>502 Bad Gateway</h1>')));
     answer.on('close', () => passed.destroy());
     asked.pipe(passed);
   });

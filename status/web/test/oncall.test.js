@@ -25,6 +25,26 @@ suite('agents that crash', three, () => {
     assert.equal(await finding(page).count(), 2, 'findings');
   });
 
+  visit('two crashes at once are blamed on the ports that refuse connections', '', async (page) => {
+    await see(page, '.summary.good');
+    await cluster.crash('b', 'c');
+    await see(page, 'header', '2 failed');
+    await see(page, '.events li', /trouble.*this node \(a\) gets no answer/);
+    assert.match(await textOf(page, '.finding'), /^Members b, c are down: their ports refuse connections/);
+    await button(page, 'Why').click();
+    await see(page, '.timeline li', 'its port refuses connections');
+    await see(page, '.problems');
+    assert.match(await textOf(page, '.problems'), /has 1 problem now.*Their ports refuse connections/);
+    assert.doesNotMatch(await textOf(page, 'main'), /CPU/);
+  }, {
+    // The agent would take a minute or more to report its problems.
+    prepare: (page) => page.route(/v1\/info/, async (route) => {
+      const alone = (await cluster.read('members')).filter((m) => m.state === 'failed').length === 2;
+      const problems = [{ code: 'isolated', text: 'all others have failed', remedy: 'Check the network.' }, { code: 'degraded', text: 'unhealthy', remedy: 'Check the CPU.' }];
+      return route.fulfill({ json: { ...(await cluster.read('info')), problems: alone ? problems : [] } });
+    }),
+  });
+
   visit('a second crash has its own time', '', async (page) => {
     await cluster.crash('c');
     await see(page, '.events li', /trouble.*member c/); // the map remembers a fault once it has raised an alert
@@ -57,7 +77,7 @@ suite('agents that crash', three, () => {
     }),
   });
 
-  visit('after a restart the headline says since when failures are known', '', async (page) => {
+  visit('after a restart the page says since when failures are known', '', async (page) => {
     await cluster.crash('c');
     await see(page, '.finding', 'Member c');
     await cluster.end('a');
@@ -65,8 +85,21 @@ suite('agents that crash', three, () => {
     await cluster.start('a');
     await see(page, '.summary', 'No fault found');
     const since = (await cluster.read('findings')).failures_since;
-    assert.match(await textOf(page, '.summary b'), new RegExp(`knows of failures only since.* ${clock(since)}`));
+    assert.match(await textOf(page, '.findings'), new RegExp(`knows of failures only since.* ${clock(since)}`));
     assert.ok(Date.parse(since) >= restarted, `failures are known since ${since}, want after the restart at ${new Date(restarted)}`);
+  }, DISCONNECTED);
+
+  visit('the gap of a restart shows in the events, and beside a finding', '', async (page) => {
+    await see(page, '.events li', 'joined');
+    await cluster.end('a');
+    await cluster.start('a');
+    await Promise.all(['b', 'c'].map((name) => cluster.shows(name, 'alive')));
+    await cluster.crash('c');
+    await see(page, '.finding');
+    await see(page, '.events li', 'failed');
+    const { failures_since } = await cluster.read('findings');
+    assert.match(await textOf(page, '.findings'), new RegExp(`knows of failures only since.* ${clock(failures_since)}`));
+    assert.match(await textOf(page, '.events ol'), /failed.*restarted This member does not know what happened.*joined/);
   }, DISCONNECTED);
 }, FRESH);
 
@@ -104,7 +137,7 @@ suite('two faults in turn', three, () => {
     await accessible(page);
   });
 
-  visit('the alert of an earlier fault leads to its own time', '', async (page) => {
+  visit('the alert of an earlier fault, and its link, lead to that fault', '', async (page) => {
     const earlier = await cluster.crash('c');
     await see(page, '.events li', /trouble.*member c/);
     await cluster.start('c');
@@ -112,10 +145,9 @@ suite('two faults in turn', three, () => {
     await cluster.crash('c');
     await see(page, '.finding');
     await button(page.locator('.events li', { hasText: /trouble.*member c/ }), 'why').click();
-    await see(page, '.past');
-    await see(page, '.finding .since', clock(earlier.since));
-    await page.goBack();
-    await gone(page, '.past');
+    await see(page, '.details .ended', clock(earlier.since));
+    await page.reload();
+    await see(page, '.details .ended', clock(earlier.since));
   });
 }, FRESH);
 
@@ -176,16 +208,35 @@ suite('requests that hang, and watches that end', three, () => {
     await see(page, '.watched li', 'bup');
   }, { expected: /net::ERR|404/ });
 
-  visit('a watch of a member that has left says why it has ended', '?member=c', async (page) => {
-    await cluster.end('c', 'SIGTERM');
-    await see(page, '.details .state', 'left');
-    await button(page, 'Watch').click();
-    await see(page, '.watched li', /listed as left/);
-    assert.doesNotMatch(await textOf(page, '.details'), /This page watches it/);
-    await cluster.start('c');
+  visit('a watch is offered only for a member that runs', '?member=c', async (page) => {
+    for (const [signal, state] of [['SIGTERM', 'left'], ['SIGKILL', 'failed']]) {
+      await button(page, 'Watch').waitFor();
+      await cluster.end('c', signal);
+      await see(page, '.details .state', state);
+      assert.equal(await button(page, 'Watch').count(), 0, `buttons to watch a member that has ${state}`);
+      await cluster.start('c');
+    }
+  });
+
+  visit('a watched member that leaves is not down', '?member=c', async (page) => {
     await button(page, 'Watch').click();
     await see(page, '.watched li', 'cup');
-  }, { expected: /404/ });
+    await cluster.end('c', 'SIGTERM');
+    await see(page, '.details .state', 'left');
+    await gone(page, '.watched .good');
+    await see(page, '.watched li', /^cleft|silent [\d.]+s/);
+    assert.equal(await textOf(page, '.watched .state'), 'left');
+    await cluster.start('c');
+    await see(page, '.watched li', 'cup');
+  });
+
+  visit('on a phone the card of a new watch comes into view', '?member=b', async (page) => {
+    await mapHas(page, 3);
+    await button(page, 'Watch').click();
+    await see(page, '.watched li', 'bup');
+    const { y, height } = await page.locator('.watched').boundingBox();
+    assert.ok(y >= -1 && y + height <= 480, `the card reaches from ${y} to ${y + height}, want it within 0 to 480`);
+  }, { viewport: { width: 320, height: 480 } });
 }, FRESH);
 
 suite('a rack that is cut off', demo, () => {
@@ -212,6 +263,15 @@ suite('a rack that is cut off', demo, () => {
     assert.equal(await loss(page), 'up to 100%');
     assert.doesNotMatch(await textOf(page, '.details'), /loss 0%/);
     await accessible(page);
+  });
+
+  visit('a link to a cell marks it in the map', '', async (page) => {
+    await openLink(page);
+    await mapHas(page, 4);
+    await see(page, '.details h2', 'a/a1 → b/b2');
+    assert.equal(await page.locator('.ring:visible').count(), 1, 'marked cells');
+    const [ring, map] = await Promise.all(['.ring:visible', 'canvas'].map((selector) => page.locator(selector).boundingBox()));
+    assert.deepEqual([(ring.y - map.y) / ring.height, (ring.x - map.x) / ring.width].map(Math.round), [0, 3], 'its row and column');
   });
 
   visit('a touch screen reaches the whole table', '', async (page) => {
@@ -242,6 +302,29 @@ suite('a rack that is cut off', demo, () => {
     assert.ok(banner.y >= header.y + header.height, `the banner begins at ${banner.y}, want below the header of ${header.height} px`);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 320);
   }, { viewport: { width: 320, height: 640 } });
+
+  visit('after a click on the history, Back returns to the present', '', async (page) => {
+    await see(page, '.history rect');
+    await page.getByLabel('Look back').click();
+    await see(page, '.past');
+    await page.goBack();
+    assert.equal(page.url(), new URL('.', cluster.url).href);
+    await gone(page, '.past');
+  });
+
+  visit('afterwards the link has no figure for its loss, and the rack no outage inside', '', async (page) => {
+    await page.goto(new URL('?show=loss&since=10m&table=yes', cluster.url).href);
+    await page.locator('.faults [aria-pressed=true]').click();
+    await see(page, 'header', '24 alive');
+    await see(page, '#cell-3-3', /^[\d.]+%/);
+    await see(page, '#cell-0-3', /^[^×]/);
+    assert.match(await textOf(page, '#cell-0-3'), /^outage/);
+    assert.doesNotMatch(await textOf(page, '#cell-0-3'), /loss/);
+    await see(page, '.history .note', 'and failures');
+    await page.locator('#cell-3-3').click();
+    await see(page, '.details .latency rect');
+    assert.equal(await page.locator('.details rect.bad').count(), 0, 'red bars inside the rack');
+  });
 });
 
 suite('over HTTPS, under the path of a proxy', async () => behindHTTPS(await three()), () => {
@@ -271,7 +354,7 @@ suite('over HTTPS, under the path of a proxy', async () => behindHTTPS(await thr
     await see(page, '.details h2', 'b');
   }, https);
 
-  visit('Back and Forward go through panels and cells, but not through the slider', '', async (page) => {
+  visit('Back and Forward go through panels and cells, but not through each move of the slider', '', async (page) => {
     const entries = () => page.evaluate(() => history.length);
     await cluster.crash('c');
     await button(page, 'Table').click();
@@ -298,12 +381,40 @@ suite('over HTTPS, under the path of a proxy', async () => behindHTTPS(await thr
 
     await page.getByLabel('Look back').press('ArrowLeft');
     await see(page, '.past');
+    const first = page.url();
+    await page.getByLabel('Look back').press('ArrowLeft');
+    await page.waitForURL((address) => address.href !== first);
     await page.getByLabel('Filter members').pressSequentially('alive');
-    assert.equal(await entries(), atFirst + 3, 'entries of the history after the slider and the filter');
+    assert.equal(await entries(), atFirst + 4, 'entries of the history after the slider and the filter');
     await page.goBack();
     await gone(page, '.past');
     assert.equal(await page.getByLabel('Filter members').inputValue(), '');
   }, https);
+
+  visit('the proxy\'s error for a stopped agent says that the member does not answer', '', async (page) => {
+    await see(page, 'header', 'alive');
+    await Promise.all([page.waitForResponse((r) => r.status() === 502 && r.url().endsWith('/info')), cluster.end('a')]);
+    await see(page, '.banner', 'The page keeps trying');
+    assert.match(await textOf(page, '.banner:has-text("keeps trying")'), /^The member does not answer/);
+    assert.doesNotMatch(await textOf(page, 'main'), /HTTP status/);
+  }, { ...https, expected: /502|net::ERR/ });
+});
+
+const UMLAUT = 'schlüssel-für-ключ';
+
+suite('a token that is not ASCII', () => agents(['a'], {}, UMLAUT), () => {
+  const isLoggedIn = async (page) => {
+    await see(page, '.summary, .login [role=alert]');
+    assert.match(await textOf(page, 'header'), /seen from a/);
+  };
+
+  visit('it works in a link', `#token=${UMLAUT}`, isLoggedIn, { expected: /401/ });
+
+  visit('it works in the form, also with an invisible character from a paste', '#', async (page) => {
+    await page.getByLabel('Token').fill(`\u200b${UMLAUT}`);
+    await button(page, 'Open').click();
+    await isLoggedIn(page);
+  }, { expected: /401/ });
 });
 
 // leftToRight returns the words in the order in which the element shows them.
@@ -358,5 +469,17 @@ suite('names in other scripts', () => agents([HEBREW, ARABIC, JAPANESE, PERSIAN]
     await see(page, 'header', '1 failed');
     assert.doesNotMatch(await textOf(page, 'main'), /u200c/);
     await see(page, '.finding', PERSIAN);
+  });
+});
+
+const NUMBERED = 'שרת 2 ראשי';
+
+suite('a name with a number between words from right to left', () => agents(['a', 'b', NUMBERED], { a: ['-map', 'always'], b: ['-tag', `peer=${NUMBERED}`] }), () => {
+  visit('it reads the same in the table, the headline, a tag and an event', '', async (page) => {
+    await cluster.crash(NUMBERED);
+    await see(page, '.events li', /trouble.*שרת/);
+    const order = (selector) => leftToRight(page.locator(selector, { hasText: 'ראשי' }).first(), ['שרת', 'ראשי']);
+    const places = ['.members .name', '.finding b', '.members .tags', '.events li:has(.warn)'];
+    assert.deepEqual(await Promise.all(places.map(order)), places.map(() => ['ראשי', 'שרת']), `from left to right in ${places}`);
   });
 });

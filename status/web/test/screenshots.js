@@ -19,6 +19,7 @@ await shoot('rack-down');
 await button(page, 'Cut off rack b2').click();
 await button(page, 'Close').click();
 await see(page, '.summary', 'No fault');
+await page.waitForTimeout(30_000); // until the outage has left the map
 
 await page.emulateMedia({ colorScheme: 'dark' });
 await button(page, 'Make rack b1 lossy').click();
