@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -176,6 +177,30 @@ func TestNameCannotForgeALineInTheErrorOfACheck(t *testing.T) {
 		n.below().NotifyLeave(absentNode("failed\n", 9))
 		c.equal("error", n.KeyManager().CheckUseKey(c.Context(), oldKey),
 			ErrKeysNotReady.Error()+`: "failed\n" has failed, "silent\n" has not listed its keys (no answer)`)
+	})
+}
+
+// The check has not asked such a member, and at its end no longer finds it among the failed ones.
+func TestCheckNamesAMemberThatReturnsMeanwhile(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(3, withOldKey)
+		keys := nodes[0].KeyManager()
+		nodes[2].Shutdown()
+		pass(time.Minute)
+		c.must(errorOf(keys.InstallKey(newKey)))
+		pass(time.Minute) // or gossip could still bring that request to n2
+
+		c.Pause("n1") // the check waits for its answer
+		checked := make(chan error)
+		go func() { checked <- keys.CheckUseKey(c.Context(), newKey) }()
+		pass(2 * time.Second)
+		c.must(errorOf(c.start("n2", withOldKey).Join(nodes[0].address(), false)))
+		pass(100 * time.Millisecond)
+		c.Resume("n1")
+		// Gossip may still bring the query to n2, which then lacks the key.
+		if err := <-checked; !errors.Is(err, ErrKeysNotReady) || !strings.Contains(err.Error(), ": n2 ") {
+			t.Errorf("got %v, want ErrKeysNotReady because of n2", err)
+		}
 	})
 }
 
