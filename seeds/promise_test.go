@@ -311,6 +311,7 @@ func (r *replica) judge() {
 	case r.listedAt >= 0 && (r.readyAt > limit || r.readyAt < 0 && limit < waveTime):
 		r.t.Errorf("%s lists a member after %v, and is ready after %v; want %v at most", r.name, r.listedAt, r.readyAt, limit)
 	case r.hasSeed && (r.readyAt < 0 || r.follows && !r.called.Load()):
-		r.t.Errorf("%s has a seed, but is not ready within %v: Ready = %v", r.name, waveTime, Ready(r.list))
+		r.t.Errorf("%s has a seed, but after %v Ready returns %v, and OnReady is called: %v; want nil, and with Follow a call",
+			r.name, waveTime, Ready(r.list), r.called.Load())
 	}
 }
