@@ -173,14 +173,7 @@ type Slot struct {
 func (m *Map) Series(a, b Place, from, until time.Time, n int) []Slot {
 	var slots []Slot
 	var probes []probe
-	past := linkPast{from: m.tick(from), until: m.tick(until)}
-	for i, p := range []Place{a, b} {
-		if p != (Place{}) {
-			outside := func(s *source) bool { return !p.has(s) }
-			past.ends[i] = m.outagesOf(slices.DeleteFunc(slices.Clone(m.sources), outside))
-		}
-	}
-	hadOutage := len(past.ends[0])+len(past.ends[1]) > 0
+	past := m.pastAround(a, b, from, until)
 	length := until.Sub(from) / time.Duration(max(1, n))
 	for i := range n {
 		s := Slot{Until: from.Add(time.Duration(i+1) * length)}
@@ -188,13 +181,9 @@ func (m *Map) Series(a, b Place, from, until time.Time, n int) []Slot {
 		end := m.tick(s.Until)
 		probes = probes[:0]
 		m.each(begin, end, func(prober, target *source, p *probe) {
-			if !a.has(prober) || !b.has(target) {
-				return
-			}
-			probes = append(probes, m.shown(prober, target, p))
-			// If one place lies in the other, the probes inside it say nothing about its outage.
-			if hadOutage && !(b.has(prober) && a.has(target)) {
-				past.probes = append(past.probes, *p)
+			if a.has(prober) && b.has(target) {
+				probes = append(probes, m.shown(prober, target, p))
+				past.add(a, b, prober, target, p)
 			}
 		})
 		s.Cell = cellOf(m.epoch, probes)

@@ -122,6 +122,39 @@ type linkPast struct {
 	probes      []probe
 }
 
+// pastAround returns the past of the link from a to b, for a time range that is a little wider than
+// (from, until]: an answer just outside that range can overrule an outage inside it. The caller must
+// add the probes inside it.
+func (m *Map) pastAround(a, b Place, from, until time.Time) *linkPast {
+	l := &linkPast{from: m.tick(from.Add(-detectionSpread)), until: m.tick(until.Add(detectionSpread))}
+	for i, p := range []Place{a, b} {
+		if p != (Place{}) {
+			outside := func(s *source) bool { return !p.has(s) }
+			l.ends[i] = m.outagesOf(slices.DeleteFunc(slices.Clone(m.sources), outside))
+		}
+	}
+	add := func(prober, target *source, p *probe) {
+		if a.has(prober) && b.has(target) {
+			l.add(a, b, prober, target, p)
+		}
+	}
+	if l.hadOutage() {
+		m.each(l.from, m.tick(from), add)
+		m.each(m.tick(until), l.until, add)
+	}
+	return l
+}
+
+func (l *linkPast) hadOutage() bool { return len(l.ends[0])+len(l.ends[1]) > 0 }
+
+// add keeps a probe from a to b, if it can overrule an outage. Where one place lies in the other, a
+// probe inside the smaller one cannot.
+func (l *linkPast) add(a, b Place, prober, target *source, p *probe) {
+	if l.hadOutage() && !(b.has(prober) && a.has(target)) {
+		l.probes = append(l.probes, *p)
+	}
+}
+
 func (l *linkPast) reaches(o outage) bool { return l.from < o.until && o.from <= l.until }
 
 // hasGap reports whether one of the link's ends was down for a time in which no probe was answered.

@@ -264,15 +264,19 @@ func (h *hindsight) compareCells(live, past answers) {
 func (h *hindsight) followLinks(note int) {
 	at := h.notes[note].at
 	for _, f := range h.notes[note].report.Findings {
-		// The fault has ended when it is missing, unless it comes back with the same Since.
-		last, since := note, f.Since
+		// The fault has ended when it is missing, unless it comes back with the same Since. If its
+		// Since has moved, it may also have ended between two notes.
+		sure, last, since := note, note, f.Since
 		var missed []time.Time
 		for i := note + 1; i < len(h.notes); i++ {
 			found := h.notes[i].report.Findings
 			j := slices.IndexFunc(found, func(g linkmap.Finding) bool { return g.ID == f.ID })
 			if j >= 0 && (i == last+1 || found[j].Since.Equal(since)) {
-				for _, between := range h.notes[last+1 : i] {
-					missed = append(missed, between.at)
+				if sure == last && found[j].Since.Equal(since) {
+					for _, between := range h.notes[last+1 : i] {
+						missed = append(missed, between.at)
+					}
+					sure = i
 				}
 				last, since = i, found[j].Since
 			}
@@ -298,7 +302,7 @@ func (h *hindsight) followLinks(note int) {
 		// It may have come back between two notes.
 		end := got.Ended
 		wronglyIncluded := func(a answers) bool { return !a.at.After(end.LastSeen) && !inBreak(a.at) }
-		sameFault := end != nil && h.notes[last].at.Sub(end.LastSeen) <= time.Second && !slices.ContainsFunc(h.notes[last+1:], wronglyIncluded)
+		sameFault := end != nil && h.notes[sure].at.Sub(end.LastSeen) <= time.Second && !slices.ContainsFunc(h.notes[last+1:], wronglyIncluded)
 		h.expect("a link keeps its fault", sameFault, at, "%q, last seen at %v, leads to %+v", f.Text, h.notes[last].at, end)
 		if sameFault && f.Symptom == end.Symptom && f.Symptom != linkmap.Down {
 			chance := 1 / math.Sqrt(float64(f.Samples)) // by which a share of few probes may be too high
