@@ -29,8 +29,12 @@ func (m *Map) SetChanges(changes map[string][]Change) {
 	}
 }
 
-// absent reports whether a member with these changes may not have been running at time t.
+// absent reports whether a member with these changes may not have been running at time t. That
+// includes the time before its first known state.
 func absent(changes []Change, t time.Time) bool {
+	if len(changes) == 0 || t.Before(changes[0].At) {
+		return true
+	}
 	for i, c := range changes {
 		from := c.At.Add(-detectionTime)
 		if c.State == memberlist.StateLeft {

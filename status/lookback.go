@@ -43,7 +43,7 @@ func evidenceUntil(evidence []memberlist.Evidence, t time.Time) []memberlist.Evi
 	return slices.DeleteFunc(slices.Clone(evidence), func(e memberlist.Evidence) bool { return e.At.After(t) })
 }
 
-// mapChanges returns the states for Map.SetChanges, of the members that have had more than one.
+// mapChanges returns the states for Map.SetChanges.
 func (s *Server) mapChanges() map[string][]linkmap.Change {
 	suspects := s.suspects()
 	s.members.mu.Lock()
@@ -52,7 +52,7 @@ func (s *Server) mapChanges() map[string][]linkmap.Change {
 	for name, r := range s.members.byName {
 		if since, suspect := suspects[name]; suspect && !r.gone() {
 			all[name] = append(r.mapChanges(), linkmap.Change{State: memberlist.StateSuspect, At: since})
-		} else if len(r.changes) > 1 {
+		} else {
 			all[name] = r.mapChanges()
 		}
 	}
@@ -67,6 +67,8 @@ func (r *record) mapChanges() []linkmap.Change {
 		all[i] = linkmap.Change{State: c.state, At: c.at}
 		if c.state == stateUnknown {
 			all[i].State = memberlist.StateLeft
+		} else if c.lossy {
+			all[i].State = memberlist.StateAlive
 		}
 	}
 	return all

@@ -93,10 +93,14 @@ func pastRow(from, to string, c *linkmap.Cell) []string {
 	if c.Usual.High > 0 {
 		usual = c.Usual.String()
 	}
+	loss := human.Percent(c.Loss())
+	if c.Unanswered > 0 && c.Lost == 0 { // 0 % would make a link that was down look perfect
+		loss = noValue
+	}
 	if c.Unanswered > 0 {
 		samples += fmt.Sprintf(", and %d unanswered", c.Unanswered)
 	}
-	return append(row, measured(c.Last), measured(c.P50), measured(c.P90), human.Percent(c.Loss()), usual, samples)
+	return append(row, measured(c.Last), measured(c.P50), measured(c.P90), loss, usual, samples)
 }
 
 func (c *client) ownRoundTrips() error {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swimguard/memberlist/linkmap"
 	"github.com/swimguard/memberlist/status"
 )
 
@@ -22,5 +23,12 @@ func TestRoundWithoutAnswerDoesNotLowerTheRTT(t *testing.T) {
 	c := client{streams: streams{transport: &rounds}, agent: "http://a", timeout: time.Hour}
 	if got, err := c.measure("", len(rounds)); err != nil || got.RTT != 3 || got.Lost != 1 {
 		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+func TestLinkThatWasDownShowsNoLossFigure(t *testing.T) {
+	const lossColumn = 5
+	if got := pastRow("a", "b", &linkmap.Cell{Samples: 5, Unanswered: 1})[lossColumn]; got != noValue {
+		t.Errorf("the loss is %q, want %q", got, noValue)
 	}
 }
