@@ -162,12 +162,13 @@ func (l *linkPast) add(a, b Place, prober, target *source, p *probe) {
 func (l *linkPast) reaches(o outage) bool { return l.from < o.until && o.from <= l.until }
 
 // hasGap reports whether one of the link's ends was down for a time in which no probe was answered.
+// That may be only the part of its outage before the other end was down too.
 func (l *linkPast) hasGap() bool {
 	silent := func(o outage) bool {
 		_, ok := l.silence(o)
 		return ok
 	}
-	return slices.ContainsFunc(l.ends[0], silent) || slices.ContainsFunc(l.ends[1], silent)
+	return slices.ContainsFunc(l.ends[0], silent) || slices.ContainsFunc(l.ends[1], silent) || len(l.outages()) > 0
 }
 
 // outages returns the gaps in which the link itself was down. They may overlap.

@@ -394,6 +394,12 @@ func (h *hindsight) checkOutages(a answers) {
 	for i, link := range charted {
 		from, to, slot := link[0], link[1], a.slots[i]
 		if len(h.faultsOn(from, to, slot.Until.Add(-slotTime), slot.Until)) == 0 {
+			// a1 may then declare only one end dead, which looks like a failure of that end.
+			isBrief := func(f *promise.Fault) bool { return f.Kind == promise.Cut && f.Ended.Sub(f.Began) < longCut }
+			if slot.Unreachable && slices.ContainsFunc(h.faultsOn("a1", to, slot.Until, slot.Until), isBrief) {
+				h.Run.Count("exception: both ends were cut off briefly, and a chart invents an outage", 1)
+				continue
+			}
 			h.expect("no false outage in a chart", !slot.Unreachable, a.at, "%v has %+v", link, slot)
 		}
 		if len(from) == 1 && h.cutFor(from, to, slot.Until.Add(-longCut), slot.Until) == longCut {

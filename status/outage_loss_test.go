@@ -55,3 +55,20 @@ func TestTimeThatJSONCannotHoldIsRefused(t *testing.T) {
 		}
 	})
 }
+
+// For the Server, rack b stays down, although it reaches rack c again.
+func TestCutIsShownAlthoughTheServerIsCutOffNext(t *testing.T) {
+	inRacks(t, status.Options{Map: status.MapAlways}, func(t *testing.T, c *racks) {
+		c.Partition(membersOf("b"))
+		time.Sleep(35 * time.Second)
+		c.Partition(membersOf("a"))
+		time.Sleep(2 * time.Minute)
+		at := time.Now()
+		c.Heal()
+		time.Sleep(2 * time.Minute)
+		m := read[status.Map](c, "/v1/map?show=loss&by=group&cells=yes"+atParam(at))
+		if cell := m.Cells[5]; !cell.Outage {
+			t.Errorf("rack b to rack c has %+v, want an outage", cell)
+		}
+	})
+}
