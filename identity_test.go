@@ -234,7 +234,7 @@ func TestIdentityPrintsNoSecret(t *testing.T) {
 
 func TestIdentityFileWhoseNameLooksLikeAKeyCanBeMade(t *testing.T) {
 	t.Chdir(t.TempDir())
-	const name = "clusterCA-authority-v2" // also 16 bytes in base64
+	const name = "clusterCAs-authority-2" // also 16 bytes in base64
 	if _, err := memberlist.IdentityFile(name); !strings.Contains(nodetest.ErrorText(err), "begin a relative path with ./") {
 		t.Errorf("the error shows no way out: %v", err)
 	}
