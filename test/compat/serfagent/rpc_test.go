@@ -3,6 +3,8 @@ package serfagent
 import (
 	"bufio"
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -39,7 +41,9 @@ var varying = regexp.MustCompile(`:\d{4,5}\b|\d+\.\d+|(goroutines|_queue|_time|_
 func TestSerfsCommandPrintsTheSameWithOurAgent(t *testing.T) {
 	const oldKey, newKey = "AAAAAAAAAAAAAAAAAAAAAA==", "BBBBBBBBBBBBBBBBBBBBBA=="
 	compare(t, func(t *testing.T, ours bool) (notes []string) {
-		a := startEither(t, ours, "a", map[string]any{"encrypt_key": oldKey, "role": "web"})
+		keys := filepath.Join(t.TempDir(), "keys") // our agent changes only keys that it can save
+		must(t, os.WriteFile(keys, []byte(`["`+oldKey+`"]`), 0o600))
+		a := startEither(t, ours, "a", map[string]any{"keyring_file": keys, "role": "web"})
 		b := startEither(t, false, "b", map[string]any{"encrypt_key": oldKey, "event_handlers": []string{"query:load=echo low"}})
 		run := func(commands ...string) {
 			for _, command := range commands {

@@ -181,13 +181,15 @@ func TestSubcommandsWithEitherAgent(t *testing.T) {
 	}
 }
 
-// Without a key file our agent adds a warning to its reply, which Serf's command does not print.
-func TestKeysWarnsOfAChangeThatIsNotSaved(t *testing.T) {
+// Serf's agent would change the keys, and be locked out after a restart.
+func TestKeysRefusesAChangeThatIsNotSaved(t *testing.T) {
 	t.Parallel()
-	const line = "keys -install BBBBBBBBBBBBBBBBBBBBBA=="
-	const done = "==> Installing key on all members...\n==> Successfully installed key!\n"
 	a := startEither(t, true, "a", map[string]any{"encrypt_key": "AAAAAAAAAAAAAAAAAAAAAA==", "profile": "wan"})
 	theirs, ours := bothCallers(t, a.rpc)
-	theirs.expect(line, done)
-	ours.expect(line, done+"warning:  a  this agent has no -keyring-file, so a restart undoes the change of keys\n")
+	for _, c := range []caller{theirs, ours} {
+		got := c.outcome("keys -install BBBBBBBBBBBBBBBBBBBBBA==")
+		if !strings.HasPrefix(got, "status 1\n") || !strings.Contains(got, "no -key-file") {
+			t.Errorf("%s: got %s, want status 1 and the missing -key-file", c.command, got)
+		}
+	}
 }
