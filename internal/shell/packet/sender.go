@@ -187,6 +187,8 @@ func (s *Sender) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) {
 		// Record the transmission even if the packet is optional.
 		allRepeats := s.recent.sent(msgs)
 		p.repeats = allRepeats && !d.Optional
+	} else if size > 0 {
+		s.recent.piggybacked(msgs)
 	}
 	if cap(p.userMsgs) < size {
 		// Allocate all the room now, because p.parts will point into it.

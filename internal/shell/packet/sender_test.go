@@ -1,6 +1,7 @@
 package packet_test
 
 import (
+	"bytes"
 	"context"
 	"net/netip"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/nodetest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
+	"github.com/swimguard/memberlist/internal/wire"
 )
 
 func TestPeerThatBlocksTheTransportHoldsUpNobodyElse(t *testing.T) {
@@ -105,6 +107,41 @@ func TestNoPacketAfterShutdown(t *testing.T) {
 					t.Fatalf("%d packets after Shutdown has returned", late.Load())
 				}
 			})
+		}
+	})
+}
+
+// A node's own broadcast may leave in an ack and come back before the first gossip round.
+func TestOwnBroadcastThatBeganInAnAckKeepsTheFullRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		own := []byte("own broadcast")
+		c, tap := nodetest.TapConfig("a")
+		c.GossipInterval = time.Second
+		queue := &memberlist.TransmitLimitedQueue{NumNodes: nodetest.NumNodes(5), RetransmitMult: 60}
+		c.Delegate = &nodetest.UserDelegate{Broadcasts: queue.GetBroadcasts}
+		carried := func() (packets int) {
+			synctest.Wait()
+			for _, p := range tap.Take() {
+				packets += bytes.Count(p.Buf, own)
+			}
+			return packets
+		}
+		m := nodetest.Start(t, c)
+		nodetest.Befriend(m)
+		for i := range c.GossipNodes {
+			nodetest.Feed(m, nodetest.Alive(nodetest.CrowdMember(i, 1)))
+		}
+		time.Sleep(time.Minute + c.GossipInterval/2)
+		queue.QueueBroadcast(&nodetest.PlainBroadcast{Msg: own})
+		nodetest.Deliver(m, nodetest.PingPacket("a", 1))
+		if n := carried(); n != 1 {
+			t.Fatalf("%d packets carry the broadcast, want only the ack", n)
+		}
+		nodetest.Deliver(m, nodetest.PacketOf(append([]byte{byte(wire.TypeUser)}, own...)))
+		const rounds = 10
+		time.Sleep(rounds * c.GossipInterval)
+		if n, want := carried(), rounds*c.GossipNodes; n < want {
+			t.Errorf("%d packets of %d rounds carry the broadcast, want at least %d", n, rounds, want)
 		}
 	})
 }
