@@ -311,6 +311,25 @@ func TestRemoveFailedNodeAndLeaveEndInTimeOnAWAN(t *testing.T) {
 	})
 }
 
+// The other members get the leave intent directly, and here their gossip is quicker than the leaver's.
+func TestLeaveEndsInTimeIfItsIntentReturnsBeforeTheFirstRound(t *testing.T) {
+	run(t, func(c cluster) {
+		nodes := c.form(11)
+		leaver := c.start("leaver", func(conf *Config) {
+			conf.MemberlistConfig.GossipInterval = 500 * time.Millisecond
+			conf.MemberlistConfig.GossipNodes = 4
+			conf.MemberlistConfig.RetransmitMult = 12
+		})
+		c.join(leaver, nodes[0])
+		pass(time.Minute)
+		began := time.Now()
+		c.must(leaver.Leave())
+		if took := time.Since(began) - leaver.conf.LeavePropagateDelay; took >= leaver.conf.BroadcastTimeout {
+			t.Errorf("Leave has waited %v for its messages, want less than BroadcastTimeout", took)
+		}
+	})
+}
+
 func TestLeaveEventComesBeforeTheJoinAtItsAddress(t *testing.T) {
 	run(t, func(c cluster) {
 		n := c.start("n0")

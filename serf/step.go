@@ -94,6 +94,9 @@ func (s *Serf) carryOut(fx *core.Effects) {
 			s.spawn(&s.sends, func() { s.list.GossipSoon() })
 		}
 	}
+	if fx.Own != nil {
+		layer.Of(s.list).MarkOwn(fx.Own)
+	}
 	for _, p := range fx.Packets {
 		if !s.spawn(&s.sends, func() { s.send(p) }) {
 			s.drop(core.QueueFull, "a packet to "+p.To.Name)

@@ -97,6 +97,9 @@ func (s *Sender) wrapAndSendUser(to *swim.Endpoint, checksum bool, msg []byte) e
 	return s.sendPacket(p, &swim.Datagram{To: *to, Checksum: checksum, Sealing: s.driver.SealingFor(*to)}, p.parts, true)
 }
 
+// MarkOwn records that msg is a broadcast of this node, so that gossip sends it at the full rate.
+func (s *Sender) MarkOwn(msg []byte) { s.recent.remember(msg) }
+
 // Fits reports whether the messages fit into one packet. Unless the program has raised
 // UDPBufferSize, that packet may have safePacket bytes at most.
 func (s *Sender) Fits(msgs ...[]byte) bool {
@@ -188,7 +191,7 @@ func (s *Sender) fill(p *packetBuffers, d *swim.Datagram, watch *stopwatch) {
 		allRepeats := s.recent.sent(msgs)
 		p.repeats = allRepeats && !d.Optional
 	} else if size > 0 {
-		s.recent.piggybacked(msgs)
+		s.recent.remember(msgs...)
 	}
 	if cap(p.userMsgs) < size {
 		// Allocate all the room now, because p.parts will point into it.

@@ -225,6 +225,7 @@ func (c *Core) Leave(now time.Time) Ticket {
 	for _, n := range pick(c.rng, others, directLeaveTargets) {
 		c.fx.Packets = append(c.fx.Packets, Packet{n, b.Value.msg})
 	}
+	c.fx.Own = b.Value.msg
 	return c.await(now, b)
 }
 
