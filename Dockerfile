@@ -1,7 +1,7 @@
 # The image of the command. docs/docker.md says how to run it.
 #
 #   docker build --build-arg VERSION=$(git describe --tags --always --match 'v*') -t memberlist .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

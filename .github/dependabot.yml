@@ -8,7 +8,7 @@ updates:
       actions:
         patterns: ["*"]
 
-  # Only security updates, to which the limit does not apply: see "Dependencies" in CONTRIBUTING.md.
+  # Only security updates, to which the limit does not apply. Raise other versions in all modules together.
   - package-ecosystem: gomod
     directories: [/, /dropin, /dropin/serf, /test, /test/compat/consumers, /promcollector, /quictransport, /view]
     schedule:

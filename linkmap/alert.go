@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/backport"
 )
 
 // Alert says that a finding has lasted for 15 s, or that it has then been gone for a minute. The
@@ -44,7 +43,7 @@ func (m *Map) Judge(now time.Time) (alerts []Alert) {
 		case a.raised == nil && a.last.Before(now):
 			delete(m.alerts, id)
 		case a.last.Equal(now) && a.due(now):
-			a.raised = backport.New(a.Finding)
+			a.raised = new(a.Finding)
 			a.raisedAt = now
 			alerts = append(alerts, Alert{false, a.Finding})
 		case now.Sub(a.last) >= clearAfter && !m.stillDead(&a.Finding):

@@ -22,10 +22,9 @@
 // examples, and says what the cluster does not model:
 // https://github.com/swimguard/memberlist/blob/main/docs/testing.md
 //
-// Outside a bubble the same network runs in real time. With -race, also pass -cpu 1: the race
-// detector of Go 1.26 can crash if two goroutines of a bubble find their timers due at the same
-// time. Virtual time stands still while a goroutine waits for a mutex. So do not hold a contended
-// mutex around Members while an event callback sleeps or waits for a channel.
+// Outside a bubble the same network runs in real time. Virtual time stands still while a goroutine
+// waits for a mutex. So do not hold a contended mutex around Members while an event callback sleeps
+// or waits for a channel.
 //
 // # What a test can do
 //

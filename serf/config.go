@@ -13,7 +13,6 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/serf/internal/core"
 )
 
@@ -236,7 +235,7 @@ type ReconnectTimeoutOverrider interface {
 // DefaultConfig returns the settings for a local network.
 func DefaultConfig() *Config {
 	listConf := memberlist.DefaultLANConfig()
-	return backport.New(Config{
+	return new(Config{
 		NodeName:                     listConf.Name,
 		MemberlistConfig:             listConf,
 		LeavePropagateDelay:          time.Second,

@@ -11,7 +11,6 @@ import (
 
 	metrics "github.com/hashicorp/go-metrics"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 	"github.com/swimguard/memberlist/memberlisttest"
@@ -158,7 +157,7 @@ func TestEventSizeDoesNotDependOnTheClock(t *testing.T) {
 		for _, ltime := range []uint64{0, 1 << 40} {
 			n.below().NotifyMsg((&message.Event{LTime: ltime}).Encode())
 			c.must(n.UserEvent("", make([]byte, 482), false))
-			if err, ok := backport.AsType[*SizeError](n.UserEvent("", make([]byte, 483), false)); !ok || err.Size != 513 {
+			if err, ok := errors.AsType[*SizeError](n.UserEvent("", make([]byte, 483), false)); !ok || err.Size != 513 {
 				t.Errorf("at time %d: %v", ltime, err)
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/serf/internal/core"
 	"github.com/swimguard/memberlist/serf/internal/message"
 )
@@ -183,7 +182,7 @@ func (s *Serf) reap() {
 			timeout = setting(conf.ReconnectTimeout, defaults.ReconnectTimeout)
 		}
 		if override := conf.ReconnectTimeoutOverride; override != nil {
-			timeout = override.ReconnectTimeout(backport.New(newMember(m)), timeout)
+			timeout = override.ReconnectTimeout(new(newMember(m)), timeout)
 		}
 		if time.Since(m.GoneAt) > timeout {
 			s.step(func(c *core.Core, now time.Time) { c.Reap(now, m) })

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/probelog"
 	"github.com/swimguard/memberlist/linkmap"
@@ -112,7 +111,7 @@ func (s *Server) recordProbe(p memberlist.Probe) *recheck {
 	case slow && r.slow == nil:
 		return &recheck{probe: p, addr: r.Addr, usual: r.peer.Usual()}
 	case slow:
-		r.slow = backport.New(*r.slow) // copy it, because an event shares the old one
+		r.slow = new(*r.slow) // copy it, because an event shares the old one
 		r.slow.RTT = p.RTT
 	case r.slow != nil && p.Result == memberlist.ProbeFirst:
 		f := *r.slow

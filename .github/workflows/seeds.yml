@@ -21,7 +21,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # as internal/tools/replay needs
+          go-version: "1.27" # as internal/tools/replay needs
           check-latest: true
       - run: make sim MINUTES=20
       - if: ${{ !cancelled() }}
@@ -36,6 +36,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: make race TESTFLAGS='-run . -timeout 1h'

@@ -1,4 +1,4 @@
-# The demo and the short tests on three systems, the oldest and the newest Go, each gate of .ci/run, and the image.
+# The demo and the short tests on three systems, the newest Go, each gate of .ci/run, and the image.
 name: test
 
 on:
@@ -23,28 +23,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: view/go.mod
+          go-version-file: go.mod
       - run: go run ./cmd/memberlist demo
       - run: go test -short ./...
       - run: go test -C view -short ./...
-
-  oldest-go:
-    runs-on: ubuntu-latest
-    timeout-minutes: 20
-    env:
-      GOTOOLCHAIN: local # fail if a module asks for a newer Go
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          persist-credentials: false
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.25"
-      - run: |
-          for module in . dropin dropin/serf promcollector; do
-            go vet -C "$module" ./...
-            go test -C "$module" -short ./...
-          done
 
   newest-go:
     runs-on: ubuntu-latest
@@ -88,7 +70,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # as internal/tools/replay needs
+          go-version: "1.27" # as internal/tools/replay needs
           check-latest: true
       - name: Permit network namespaces without root
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/reason"
 )
 
@@ -56,7 +55,7 @@ func (v certResult) String() string {
 }
 
 func certResultOf(err error) certResult {
-	invalid, ok := backport.AsType[x509.CertificateInvalidError](err)
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
 	case ok && invalid.Reason == x509.Expired:
 		return expired
@@ -83,17 +82,17 @@ func (r *refusal) Unwrap() []error { return []error{ErrCertificate, r.cause} }
 
 // HandshakeError returns the error to report when err has ended a handshake or a hello.
 func HandshakeError(err error) error {
-	if r, ok := backport.AsType[*refusal](err); ok {
+	if r, ok := errors.AsType[*refusal](err); ok {
 		return r
 	}
 	// Package tls has no type for the alerts that it receives.
-	if op, ok := backport.AsType[*net.OpError](err); ok && op.Op == "remote error" && op.Err.Error() == "tls: bad certificate" {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" && op.Err.Error() == "tls: bad certificate" {
 		return ErrAlert
 	}
 	if errors.Is(err, ErrOwnCertificate) || errors.Is(err, ErrCrowded) {
 		return err
 	}
-	if record, ok := backport.AsType[tls.RecordHeaderError](err); ok && string(record.RecordHeader[:]) == "HTTP/" {
+	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && string(record.RecordHeader[:]) == "HTTP/" {
 		err = fmt.Errorf("an HTTP server has answered at this port (%w)", err)
 	}
 	return fmt.Errorf("%w: %w; check that a member with the same transport runs at the other end", ErrHandshake, err)

@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -20,7 +21,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/hostaddr"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/meter"
@@ -125,7 +125,7 @@ func (h *Hub) Log() *logs.Logger { return h.owner.Load().log }
 // separate log line, because each line has its own rate limit and port scanners use up the limit of
 // HandshakeFailed.
 func (h *Hub) report(addr any, err error) {
-	e, refused := backport.AsType[*reason.Error](err)
+	e, refused := errors.AsType[*reason.Error](err)
 	if !refused || h.closing.Load() {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -16,7 +17,6 @@ import (
 	"time"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/streamlimit"
 )
 
@@ -89,7 +89,7 @@ func (g *Guest) Greet(conn net.Conn, peer tls.ConnectionState) (kind Kind, ok bo
 	}
 	if err != nil {
 		g.Fail(err)
-		if r, ok := backport.AsType[*refusal](err); ok {
+		if r, ok := errors.AsType[*refusal](err); ok {
 			writeHeader(conn, answer{Result: r.result}, "")
 			// Wait until the dialer closes, because QUIC would drop the unsent answer on Close.
 			conn.Read(make([]byte, 1))

@@ -1,23 +1,15 @@
 package seal
 
 import (
-	"crypto/aes"
 	"crypto/cipher"
+	"crypto/fips140"
 	"fmt"
 
 	"github.com/swimguard/memberlist/internal/reason"
 )
 
-// FIPSOnly is true if the process runs with GODEBUG=fips140=only. In Go 1.25 the only way to find
-// out is to see whether a cipher is refused. Older versions of x/crypto do not refuse
-// XChaCha20-Poly1305, so code that uses version 2 must check FIPSOnly itself.
-var FIPSOnly = func() bool {
-	block, err := aes.NewCipher(make([]byte, 16))
-	if err == nil {
-		_, err = cipher.NewGCM(block)
-	}
-	return err != nil
-}()
+// FIPSOnly is true if the process runs with GODEBUG=fips140=only.
+var FIPSOnly = fips140.Enforced()
 
 // FIPSForbids says why version 2 cannot be used.
 const FIPSForbids = "GODEBUG=fips140=only forbids encryption version 2 (XChaCha20-Poly1305)"

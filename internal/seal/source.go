@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/keyfile"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/reason"
@@ -56,7 +55,7 @@ func (s *Source) Load(ctx context.Context, start func(func()) bool) (err error) 
 			s.failure.Store(nil)
 		} else if err != reason.ErrShutdown {
 			if caller.Err() == nil { // a cancellation by the caller is not the source's fault
-				s.failure.Store(backport.New("KeySource: " + logs.Escape(err.Error())))
+				s.failure.Store(new("KeySource: " + logs.Escape(err.Error())))
 			}
 			err = fmt.Errorf("memberlist: KeySource: %w", err)
 		}

@@ -9,8 +9,6 @@ import (
 	"reflect"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/swimguard/memberlist/internal/backport"
 )
 
 // Limits of a JSON text.
@@ -37,7 +35,7 @@ func JSON(text string) (any, error) {
 	value, err := d.value(0)
 	// Check the syntax with Unmarshal too, because only it reports the offset of a wrong character,
 	// and notices text after the value.
-	if syntax, ok := backport.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); ok && !d.refused {
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); ok && !d.refused {
 		at := wrongCharacter(data, syntax)
 		return fail(at, explain(syntax, data[at:]))
 	} else if err != nil {
@@ -46,13 +44,12 @@ func JSON(text string) (any, error) {
 	return value, nil
 }
 
-// wrongCharacter returns the offset of the first wrong character in data. Up to Go 1.26, err.Offset
-// points just after the first wrong byte. Since Go 1.27 it points after the whole character or
-// escape sequence, which may end on a later line.
+// wrongCharacter returns the offset of the first wrong character in data. err.Offset points after
+// the whole character or escape sequence, which may end on a later line.
 func wrongCharacter(data []byte, err *json.SyntaxError) int64 {
 	end := err.Offset
 	if endsEarly(data) {
-		end = int64(len(data)) // Go 1.27 points before a number that is cut off
+		end = int64(len(data)) // err.Offset points before a number that is cut off
 	}
 	at := max(end-1, 0)
 	for at > 0 && (!utf8.RuneStart(data[at]) || !beginsValue(data[:at])) {
@@ -71,7 +68,7 @@ func endsEarly(data []byte) bool {
 // incomplete.
 func beginsValue(data []byte) bool {
 	err := json.NewDecoder(bytes.NewReader(data)).Decode(new(json.RawMessage))
-	_, wrong := backport.AsType[*json.SyntaxError](err)
+	_, wrong := errors.AsType[*json.SyntaxError](err)
 	return !wrong
 }
 

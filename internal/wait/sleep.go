@@ -59,7 +59,7 @@ type goTimer struct {
 func NewTimer(end <-chan struct{}) Timer {
 	t := goTimer{time.NewTimer(time.Hour), end}
 	t.Stop()
-	return forThisGo(t)
+	return t
 }
 
 func (t goTimer) Stop() { t.timer.Stop() }
@@ -69,7 +69,7 @@ func (t goTimer) Set(d time.Duration, rests bool) {
 		// After a plain Reset, the Go runtime moves the timer in its heap only when the earlier of
 		// the old and new times has come, and wakes two threads to do so. Make that happen now,
 		// while the process is awake.
-		t.timer.Reset(time.Nanosecond) // not 0, which can deadlock in Go 1.25 (timer_go125.go)
+		t.timer.Reset(time.Nanosecond)
 	}
 	t.timer.Reset(d)
 }

@@ -34,7 +34,6 @@ func TestBackoffDoublesUpToItsMaximum(t *testing.T) {
 	})
 }
 
-// With a plain time.Timer, Go 1.25 hangs in this test.
 func TestTimerThatIsDueWakesItsWaiterAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		timer, start, woken := NewTimer(t.Context().Done()), time.Now(), make(chan bool)

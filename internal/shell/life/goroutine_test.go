@@ -1,8 +1,6 @@
 package life
 
 import (
-	"go/build"
-	"slices"
 	"testing"
 
 	"github.com/swimguard/memberlist/internal/stacktrace"
@@ -13,12 +11,6 @@ func TestStartedCountsAGoroutineThatHasEnded(t *testing.T) {
 	go close(ended)
 	<-ended
 	after := Started()
-	if !slices.Contains(build.Default.ReleaseTags, "go1.26") {
-		if before != 0 || after != 0 {
-			t.Errorf("Go 1.25 does not count goroutines, but Started says %d and %d", before, after)
-		}
-		return
-	}
 	if before == 0 || after <= before {
 		t.Errorf("%d goroutines were started, and then %d", before, after)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/logs"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/seal"
@@ -34,7 +33,7 @@ func (r *Reporter) Refused(why reason.Reason, name string, err error) {
 	r.Log.Write(logs.Refused, name, err, why)
 	// Status does not blame the member for a wrong signature, because anyone can forge one.
 	if _, ok := err.(reason.IdentityError); ok && why != reason.Signature {
-		r.refused.Store(backport.New(name))
+		r.refused.Store(new(name))
 		r.refusedAt.Store(time.Now().UnixNano())
 	}
 }
@@ -75,7 +74,7 @@ func (r *Reporter) Explain(err error) (text, advice string) {
 
 // ReasonOf returns the reason to count for a packet or stream that was dropped with err.
 func (r *Reporter) ReasonOf(err error) reason.Reason {
-	if refused, ok := backport.AsType[reason.IdentityError](err); ok {
+	if refused, ok := errors.AsType[reason.IdentityError](err); ok {
 		return reason.Reason(refused)
 	}
 	switch {

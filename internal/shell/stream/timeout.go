@@ -8,7 +8,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/human"
 	"github.com/swimguard/memberlist/internal/reason"
 	"github.com/swimguard/memberlist/internal/sockets"
@@ -36,7 +35,7 @@ func (c *Conn) ExplainTimeout(err error) error {
 	case evicted, closed && c.waited > 0:
 		return fmt.Errorf("%w: %w", err, reason.ErrBusy)
 	case muchData && (expired || expiredThere):
-		if unanswered, ok := backport.AsType[*noAnswerError](err); ok {
+		if unanswered, ok := errors.AsType[*noAnswerError](err); ok {
 			err = unanswered.cause // omit the hint about labels
 		}
 		err = fmt.Errorf("%w: %w (%s); it has %d KiB or more", err, reason.ErrLongTransfer, human.Duration(timeout), max(c.sent, c.read)>>10)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
@@ -18,7 +17,7 @@ func hostNumber(i int) netip.Addr {
 
 // gateWithHosts returns a gate for n members, each on its own host.
 func gateWithHosts(n int, now time.Time) *Gate {
-	g := backport.New(New(backport.New(swim.LAN()), new(table.Table)))
+	g := new(New(new(swim.LAN()), new(table.Table)))
 	for i := range n {
 		g.table.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprint("n", i), Addr: hostNumber(i).AsSlice(), Port: 7946}}, 1, now)
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/test/testkit"
@@ -24,7 +23,7 @@ func TestCheckNotices(t *testing.T) {
 			s.adjustHealth(s.p.AwarenessMax)
 			s.p.AwarenessMax--
 		}, "health score 8"},
-		{"lost itself", func(s *Core, _ time.Time, _ *member) { s.self = backport.New(*s.self) }, "lost itself"},
+		{"lost itself", func(s *Core, _ time.Time, _ *member) { s.self = new(*s.self) }, "lost itself"},
 		{"lists itself as dead", func(s *Core, now time.Time, _ *member) {
 			self := s.self.Record().Copy()
 			self.State = swim.Dead

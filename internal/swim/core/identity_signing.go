@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -51,7 +50,7 @@ func (s *Statement) Bytes(label []byte) []byte {
 	if s.IsLeave {
 		return wire.LeaveStatement(label, wire.Bytes(n.Name), s.entry.Incarnation, s.own.Started)
 	}
-	return wire.AliveStatement(label, backport.New(n.AliveMessage(s.entry.Incarnation, s.versions())), s.own)
+	return wire.AliveStatement(label, new(n.AliveMessage(s.entry.Incarnation, s.versions())), s.own)
 }
 
 func (s *Statement) shown() wire.Credential {

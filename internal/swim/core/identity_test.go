@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/admit"
 	"github.com/swimguard/memberlist/internal/wire"
@@ -278,7 +277,7 @@ func (k *keyedCore) settle() {
 	entries := c.AppendEntries(nil)
 	for i, vsn := range c.Credentials(entries) {
 		if e := entries[i]; e.Node.State == swim.Alive {
-			k.checkSignature(backport.New(e.Node.AliveMessage(e.Incarnation, vsn)))
+			k.checkSignature(new(e.Node.AliveMessage(e.Incarnation, vsn)))
 		}
 		if m := c.table.All()[i]; c.p.Identity.Require && !c.keyed(m) && m != c.self {
 			k.t.Fatalf("%s has no key", m.Name())

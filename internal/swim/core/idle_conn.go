@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/wire"
 )
@@ -221,7 +220,7 @@ func (c *Core) AcceptIdleConn(now time.Time, from swim.Opener, req *wire.Ping) (
 			makesRoom := full && old.fromOtherHost()
 			return replaced || makesRoom
 		})
-		c.verifyBySource(now, backport.New(m.Endpoint()), req.SourceNode)
+		c.verifyBySource(now, new(m.Endpoint()), req.SourceNode)
 	}
 	if c.wires.accepted() == maxAccepted {
 		return 0, w.path

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/deadline"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/table"
@@ -17,7 +16,7 @@ import (
 func lonePenalties() (Penalties[any], time.Time) {
 	now, members := time.Unix(1_800_000_000, 0), new(table.Table)
 	members.Insert(&swim.Record{Node: swim.Node{Name: "me"}}, 1, now)
-	return New[any](backport.New(swim.LAN()), members), now
+	return New[any](new(swim.LAN()), members), now
 }
 
 func TestHoldsGrowAndAreBounded(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/swim"
 	"github.com/swimguard/memberlist/internal/swim/table"
 )
@@ -17,7 +16,7 @@ func reconcilerOf(n int, now time.Time) Reconciler {
 	for i := range n {
 		members.Insert(&swim.Record{Node: swim.Node{Name: fmt.Sprint("m", i)}}, 1, now)
 	}
-	return New(backport.New(swim.LAN()), members, rand.New(rand.NewPCG(4, 4)))
+	return New(new(swim.LAN()), members, rand.New(rand.NewPCG(4, 4)))
 }
 
 // TestDelayBetweenPushPulls has the examples of the scaling of PushPullInterval.

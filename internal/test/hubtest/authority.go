@@ -11,8 +11,6 @@ import (
 	"crypto/x509/pkix"
 	"sync"
 	"time"
-
-	"github.com/swimguard/memberlist/internal/backport"
 )
 
 // Day is longer than any test, also in virtual time.
@@ -88,7 +86,7 @@ func (a *Authority) Renewing(name string, lasts time.Duration) *tls.Config {
 		mu.Lock()
 		defer mu.Unlock()
 		if cert == nil || time.Until(cert.Leaf.NotAfter) < lasts/2 {
-			cert = backport.New(a.Issue(name, lasts))
+			cert = new(a.Issue(name, lasts))
 		}
 		return cert, nil
 	}

@@ -15,7 +15,7 @@ import (
 var coreImports = []string{
 	"bytes", "cmp", "errors", "fmt", "hash/maphash", "iter", "maps", "math", "math/rand/v2", "net/netip", "slices", "sort", "strconv", "time",
 	"net", "unsafe", // with limits, see impurities
-	module + "/internal/backport", module + "/internal/deadline", module + "/internal/human", module + "/internal/probelog", module + "/internal/rate", module + "/internal/reason", module + "/internal/sketch", module + "/internal/transmit", module + "/internal/wire",
+	module + "/internal/deadline", module + "/internal/human", module + "/internal/probelog", module + "/internal/rate", module + "/internal/reason", module + "/internal/sketch", module + "/internal/transmit", module + "/internal/wire",
 	module + "/serf/internal/message", // for the core of serf
 }
 

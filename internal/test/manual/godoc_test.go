@@ -6,12 +6,10 @@ import (
 	"go/doc/comment"
 	"go/parser"
 	"go/token"
-	"go/version"
 	"io/fs"
 	"path"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -39,9 +37,6 @@ func TestReferenceNamesNoFileOfTheRepository(t *testing.T) {
 
 func TestReferenceLinksResolve(t *testing.T) {
 	goToTop(t)
-	if version.Compare(runtime.Version(), "go1.26") < 0 {
-		t.Skip("links to struct fields need the go/doc of Go 1.26")
-	}
 	packages, pages := publicPackages(t), docs(t)
 	bracketed := regexp.MustCompile(`\B\[\*?[A-Z]*[a-z][\w./\s]*\]\B`) // not the [LEVEL] of a log line
 	for _, pkg := range packages {

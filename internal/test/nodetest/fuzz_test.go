@@ -15,6 +15,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"testing/cryptotest"
 	"testing/synctest"
 	"time"
 
@@ -71,7 +72,7 @@ var fuzzWraps = []fuzzWrap{
 // withFuzzNode runs f in virtual time, with a new node. So every input meets the same state and the same random
 // numbers: a node that has run for a minute, and the members b and c.
 func withFuzzNode(t *testing.T, w fuzzWrap, f func(t *testing.T, m *memberlist.Memberlist, tap *TapTransport)) {
-	seedCryptoRand(t)
+	cryptotest.SetGlobalRandom(t, 1)
 	synctest.Test(t, func(t *testing.T) {
 		conf, tap := TapConfig("a")
 		tap.addr = net.UDPAddr{IP: net.IPv4(10, 0, 0, 1).To4(), Port: 7946}

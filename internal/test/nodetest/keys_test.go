@@ -19,7 +19,6 @@ import (
 	metrics "github.com/hashicorp/go-metrics"
 
 	"github.com/swimguard/memberlist"
-	"github.com/swimguard/memberlist/internal/backport"
 	"github.com/swimguard/memberlist/internal/test/metertest"
 	"github.com/swimguard/memberlist/internal/test/testkit"
 )
@@ -133,7 +132,7 @@ func TestNoKeyIsPrinted(t *testing.T) {
 		show(printable)
 		err := printable.Validate()
 		showError(err)
-		complaint, _ := backport.AsType[*memberlist.ConfigError](err)
+		complaint, _ := errors.AsType[*memberlist.ConfigError](err)
 		show(*complaint)
 		seen.WriteString(lines.Text())
 	})

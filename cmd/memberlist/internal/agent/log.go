@@ -59,7 +59,7 @@ func (a *Agent) openLog() error {
 			fmt.Fprintf(lines, "[%s] %s\n", levelWord(level), text)
 		}})
 	}
-	a.log = slog.New(kindAdviser{fanout(all), a.o.plain})
+	a.log = slog.New(kindAdviser{slog.NewMultiHandler(all...), a.o.plain})
 	a.console.steps = slog.New(slog.DiscardHandler)
 	if a.o.serf.invokedAsSerf {
 		a.console.steps = a.log
