@@ -31,6 +31,7 @@ func TestParse(t *testing.T) {
 		"template:https://SECRET":                "write template:FILE URL",
 		"user=alertmanager:http://SECRET":        "an alert for Alertmanager begins with",
 		"htps://SECRET":                          "a webhook must be",
+		"http://::1:8080/SECRET":                 "a webhook must be a URL that begins with http:// or https://, with brackets",
 		"https://h:SECRET/":                      "a webhook must be",
 	} {
 		h, err := Parse(text)
