@@ -72,6 +72,9 @@ jobs:
         with:
           go-version: "1.27" # as internal/tools/replay needs
           check-latest: true
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
       - name: Permit network namespaces without root
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - name: Move the pin, as a maintainer does after the merge

@@ -5,14 +5,11 @@ import (
 	"runtime/metrics"
 )
 
-// Started returns how many goroutines the process has started, or 0 if the runtime does not say. It
-// is several times faster than stacktrace.Current.
+// Started returns how many goroutines the process has started. It is several times faster than
+// stacktrace.Current.
 func Started() uint64 {
 	count := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
 	metrics.Read(count)
-	if count[0].Value.Kind() != metrics.KindUint64 {
-		return 0
-	}
 	return count[0].Value.Uint64()
 }
 
